@@ -51,7 +51,7 @@ let engine = group(
       name: "Attribution", dependencies: ["Autodiff", "Kernels", "Networks", "Randomness", "Registry", "Statistics"]),
     .target(
       name: "ModelExchange", dependencies: ["Autodiff", "Files", "Kernels", "Networks", protobuf]),
-    .target(name: "PyTorch", dependencies: ["Files", "Kernels", "Processes"]),
+    .target(name: "PyTorch", dependencies: ["CTorchCalls", "Files", "Kernels", "Processes"]),
   ])
 
 let images = group(
@@ -210,6 +210,7 @@ let system = group(
     .systemLibrary(name: "CCurl", providers: [.apt(["libcurl4-openssl-dev"])]),
     .systemLibrary(name: "CExpat", providers: [.apt(["libexpat1-dev"])]),
     .systemLibrary(name: "CMicroHTTPD", providers: [.apt(["libmicrohttpd-dev"])]),
+    .target(name: "CTorchCalls"),
     // Debian: libnifti2-dev.
     .target(
       name: "CNIfTI", cSettings: [.unsafeFlags(["-isystem", "/usr/include/nifti"])],
@@ -391,7 +392,8 @@ let tests: [Target] = [
     exclude: ["Golden"]),
   .testTarget(
     name: "BenchTests",
-    dependencies: ["Kernels", "PyTorch", "Studies", "StudyTestKit", "TestKit", "TrialResults", "heatsweep-bench"]),
+    dependencies: ["Kernels", "PyTorch", "Studies", "StudyTestKit", "TestKit", "TrialResults", "heatsweep-bench"],
+    resources: [.copy("Golden")]),
   .testTarget(
     name: "DashboardTests",
     dependencies: ["Dashboard", "DashboardPage", "Files", "Documents", "Cluster", "Processes", "TestKit"]),

@@ -29,13 +29,13 @@ import Testing
   }
 
   @Test func `rounding is tolerated`() throws {
-    try DeviceCheck.compare(["conv1/kernel": [1.001, 2]], with: ["conv1/kernel": [1, 2]])
+    try DeviceCheck.compare(["conv1/kernel": [1.001, 2]], with: ["conv1/kernel": [1, 2]], of: "a step")
   }
 
   @Test(arguments: [[1, -2], [.nan, 2], [1e30, 2], [0, 0], [1]] as [[Float]])
   func `wrong gradients are an error`(found: [Float]) throws {
     let error = #expect(throws: DeviceCheck.Failure.self) {
-      try DeviceCheck.compare(["conv1/kernel": found], with: ["conv1/kernel": [1, 2]])
+      try DeviceCheck.compare(["conv1/kernel": found], with: ["conv1/kernel": [1, 2]], of: "a step")
     }
     #expect(error?.description.contains("conv1/kernel") == true)
   }
@@ -43,7 +43,7 @@ import Testing
 
 @Suite(.integration(if: TestDevice.installation != nil, "needs PyTorch")) struct PyTorchCheckTests {
   @Test func `PyTorch agrees with the CPU`() throws {
-    try DeviceCheck.run(on: #require(try TestDevice.torch()))
+    try DeviceCheck.run(on: #require(try TestDevice.torch()), checksMixedPrecision: true)
   }
 
   @Test func `every check computes on the device`() throws {

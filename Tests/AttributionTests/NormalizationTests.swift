@@ -39,7 +39,8 @@ import Testing
     // Maps treat the statistics as constants.
     let slope = outputs.classGradients(of: [1, 0, 2], wrt: outputs.attributionActivations, isDifferentiable: false)[0]
       .array
-    let alone = gradient(of: first, wrt: [outputs.attributionActivations[0]], constants: outputs.batchStatistics)[0]
+    let alone = gradient(
+      of: first, wrt: outputs.attributionActivations, isDifferentiable: false, constants: outputs.batchStatistics)[0]
       .array
     #expect(slope.prefix(slope.count / 3) == alone.prefix(slope.count / 3))
   }

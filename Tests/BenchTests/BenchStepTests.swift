@@ -80,27 +80,67 @@ struct BenchGPUTests {
       let usage = gpu.counts - before
       #expect(usage.downloads == stepCount && usage.uploads <= 3 * stepCount)
       #expect(usage.allocations == 0)
-      // The number of each step remains as a constant.
-      #expect(usage.usedMemory == stepCount * MemoryLayout<Float>.size)
-      // What `scripts/bench --device gpu` prints.
+      #expect(usage.usedMemory == 0 && usage.pageableUploads == 0)
+      // What `heatsweep-bench step` prints.
       let printed = gpu.device.statistics - statistics
       #expect(printed.synchronizations == usage.downloads && printed.uploads == usage.uploads)
       try gpu.device.throwPendingError()
     }
   }
 
-  /// The CPU needs more time to call a small operator than a GPU to compute it. Without a special case for batch
-  /// normalization, there were 1,430.
-  @Test func `step of ResNet-18 calls few operators`() throws {
-    let gpu = try SimulatedGPU()
-    let model = try #require(BenchModel(argument: "resnet18"))
-    try gpu.device.run {
-      var step = BenchStep(StepSettings(model: model, loss: .cce, batchSize: 1), seed: 1)
-      step.run()
-      let before = gpu.counts
-      step.run()
-      #expect((gpu.counts - before).operators <= 700)
-      try gpu.device.throwPendingError()
+  /// A step of plain PyTorch with 32 images, from `scripts/golden/step_costs.py`.
+  struct Cost: Decodable, Sendable {
+    let model: String
+    let hasHeatmap: Bool
+    let isMixed: Bool
+    let operators: Double
+    let bytes: Double
+
+    /// Unless the tests are thorough, each network has both losses and both precisions once.
+    static func all() throws -> [Cost] {
+      let file = try goldenFile("step_costs.json", in: .module)
+      let costs = try JSONDecoder().decode([Cost].self, from: Data(contentsOf: file))
+      return costs.filter { isThorough || $0.model == "resnet18" || $0.hasHeatmap == $0.isMixed }
     }
   }
+
+  /// The bytes are linear in the number of images, so that small batches give those of a large one.
+  @Test(arguments: try Cost.all()) func `step needs little more than that of PyTorch`(peer: Cost) throws {
+    let gpu = try SimulatedGPU()
+    let model = try #require(BenchModel(argument: peer.model))
+    let usages = try [2, 3].map { batchSize in
+      var settings = StepSettings(model: model, loss: peer.hasHeatmap ? .paper : .cce, batchSize: batchSize)
+      settings.usesMixedPrecision = peer.isMixed
+      return try gpu.device.run {
+        var step = BenchStep(settings, seed: 1)
+        step.run()
+        let before = gpu.counts
+        try checkingDevice { _ = step.run() }
+        return gpu.counts - before
+      }
+    }
+    let bytes = Double(usages[0].bytes + 30 * (usages[1].bytes - usages[0].bytes))
+    #expect(Double(usages[0].operators) <= 1.15 * peer.operators && bytes <= 1.15 * peer.bytes)
+    #expect(usages[0].downloads == 1 && usages[0].uploads <= 4 && usages[0].pageableUploads == 0)
+  }
+
+  /// Each loss, with all its second derivatives.
+  @Test(arguments: BenchLoss.all) func `mixed precision rounds, and trains as Float32 does`(loss: BenchLoss) throws {
+    let gpu = try SimulatedGPU()
+    let losses = try [false, true].map { isMixed in
+      var settings = StepSettings(model: .compact, loss: loss, batchSize: 4)
+      settings.usesMixedPrecision = isMixed
+      return try gpu.device.run {
+        var step = BenchStep(settings, seed: 1)
+        return try checkingDevice { (0..<6).map { _ in step.run() } }
+      }
+    }
+    #expect(losses[0] != losses[1] && losses[1][5] < losses[1][0])
+    #expect(zip(losses[0], losses[1]).allSatisfy { abs($0 - $1) < 0.05 * $0 }, "\(losses)")
+  }
+}
+
+extension BenchLoss {
+  /// Cross-entropy and the paper's loss.
+  fileprivate static let paper = all.first { $0.name == "paper" }!
 }

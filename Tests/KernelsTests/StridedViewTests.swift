@@ -21,6 +21,24 @@ private func buffer(_ values: [Float]) -> Buffer {
     StridedView(offset: 1, sizes: [3, 17, 2], strides: [0, 1, 60]), StridedView(sizes: [4, 0], strides: [1, 1]),
   ]
 
+  @Test func `composed view selects what two views select in turn`() {
+    var random = RandomGenerator(seed: 1)
+    var composedCount = 0
+    for _ in 0..<3000 {
+      let inner = Self.views[random.uniform(below: Self.views.count - 1)]
+      let sizes = (0..<1 + random.uniform(below: 3)).map { _ in 1 + random.uniform(below: 5) }
+      let choices = Shape(inner.sizes).strides + [0, 1, 2, 3]
+      let outer = StridedView(
+        offset: random.uniform(below: inner.count), sizes: sizes,
+        strides: sizes.map { _ in choices[random.uniform(below: choices.count)] })
+      guard outer.requiredCount <= inner.count, let composed = outer.composed(with: inner) else { continue }
+      let selected = indices(inner)
+      #expect(indices(composed) == indices(outer).map { selected[$0] }, "\(outer) of \(inner)")
+      composedCount += 1
+    }
+    #expect(composedCount > 500)
+  }
+
   /// The index of each element, by the definition.
   private func indices(_ view: StridedView) -> [Int] {
     (0..<view.count).map { position in

@@ -112,6 +112,21 @@ struct SimulatedGPUTests {
     #expect(copies[0] === copies[1] && copies[0].device != nil && copies[0].array == [1, 2])
   }
 
+  @Test func `operands of different types are refused, as by CUDA`() throws {
+    let x = device.buffer(repeating: 1, count: 4)
+    var all = [SGDStep.Operands(parameter: x, gradient: x.converted(to: .bfloat16), velocity: nil)]
+    device.apply(SGDStep(learningRate: 1, momentum: 0, weightDecay: 0), to: &all)
+    #expect(throws: DeviceError.failed("on CUDA, aten::_fused_sgd_ requires operands of one type")) {
+      try device.throwPendingError()
+    }
+  }
+
+  @Test func `one number tells whether weights are finite`() {
+    let weights = [buffer(ofSize: 1), buffer(ofSize: 2)]
+    let before = gpu.counts
+    #expect(weights.areFinite && (gpu.counts - before).downloadedBytes == MemoryLayout<Float>.size)
+  }
+
   @Test func `freed memory is used again`() throws {
     let before = gpu.counts.usedMemory
     _ = buffer(ofSize: 3)

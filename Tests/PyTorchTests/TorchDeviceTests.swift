@@ -121,6 +121,36 @@ struct TorchDeviceTests {
     try device.throwPendingError()
   }
 
+  /// The gradient of ReLU is the one call that does not pass the C interface.
+  @Test func `error in a call of C++ is reported with its text`() throws {
+    _ = device.apply(.selectWherePositive, to: device.elements(of: Self.huge, in: buffer([1])), buffer([1]))
+    let error = #expect(throws: DeviceError.self) { try device.throwPendingError() }
+    guard case .outOfMemory = error else {
+      Issue.record("expected an error about memory, found \(String(describing: error))")
+      return
+    }
+  }
+
+  private static let huge = StridedView(sizes: [1 << 50, 1], strides: [0, 0])
+
+  @Test func `bfloat16 keeps 8 bits, and operands of both formats give Float32`() throws {
+    let x = buffer([1 + 0x1p-7, 1 + 0x1p-9, -3, 257])
+    let rounded = x.converted(to: .bfloat16)
+    #expect(rounded.format == .bfloat16 && rounded.array == [1 + 0x1p-7, 1, -3, 256])
+    let product = DenseProduct.multiply(
+      rounded, isTransposed: false, buffer([0, 1, 0, 1]), isTransposed: false, rows: 1, columns: 1, inner: 4)
+    #expect(product.format == .float32 && product.array == [257])
+    #expect(PerChannel.sum(rounded, channels: 2).array == [0x1p-7 - 2, 257])
+    #expect(ElementWise.add(rounded, rounded).format == .bfloat16 && ElementWise.add(rounded, x)[3] == 513)
+    try device.throwPendingError()
+  }
+
+  @Test(arguments: [Float.greatestFiniteMagnitude, .infinity, -.infinity, .nan])
+  func `one value among several buffers decides whether they are finite`(value: Float) {
+    let buffers = [buffer([.greatestFiniteMagnitude, 2]), buffer([3, value, 4])]
+    #expect(buffers.areFinite == value.isFinite && buffers[1].isFinite == value.isFinite)
+  }
+
   /// Adam updates moments in place unless something else refers to them.
   @Test func `shared moments are not overwritten`() throws {
     let held = buffer([1, 2])
@@ -182,7 +212,7 @@ struct TorchDeviceTests {
       "cannot import PyTorch: ImportError: libcudnn.so.9: cannot open shared object file: No such file or directory",
       "pip install"
     ), ("__version__ = '2.4.1+cu121'", "PyTorch 2.4.1+cu121 is too old", "pip install"),
-    ("__version__ = '2.12.1+cu130'", "PyTorch 2.12.1+cu130 is too old", "2.13 or newer"),
+    ("__version__ = '2.9.1+cu128'", "PyTorch 2.9.1+cu128 is too old", "2.10 or newer"),
     (
       """
       __version__ = "2.16.0+cpu"

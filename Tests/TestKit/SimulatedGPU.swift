@@ -22,11 +22,22 @@ package struct SimulatedGPU: @unchecked Sendable {
     /// The maximum of `usedMemory` so far.
     package let peakMemory: Int
 
+    /// The bytes that operators have read and written.
+    package let bytes: Int
+
+    package let uploadedBytes: Int
+    package let downloadedBytes: Int
+
+    /// Uploads that wait for the GPU, since their source is not pinned.
+    package let pageableUploads: Int
+
     package static func - (a: Counts, b: Counts) -> Counts {
       Counts(
         operators: a.operators - b.operators, uploads: a.uploads - b.uploads, downloads: a.downloads - b.downloads,
         allocations: a.allocations - b.allocations, usedMemory: a.usedMemory - b.usedMemory,
-        peakMemory: a.peakMemory - b.peakMemory)
+        peakMemory: a.peakMemory - b.peakMemory, bytes: a.bytes - b.bytes,
+        uploadedBytes: a.uploadedBytes - b.uploadedBytes, downloadedBytes: a.downloadedBytes - b.downloadedBytes,
+        pageableUploads: a.pageableUploads - b.pageableUploads)
     }
   }
 
@@ -52,16 +63,18 @@ package struct SimulatedGPU: @unchecked Sendable {
   }
 
   /// Creates a GPU that no other test uses, so that it can be counted, limited and broken.
-  package init() throws {
+  /// - Parameter memorySize: what heatsweep is told, in bytes. It limits nothing.
+  package init(memorySize: Int = 0) throws {
     let index = Self.exclusiveIndices.lowerBound + Self.exclusiveCount.add(1, ordering: .relaxed).oldValue
     try #require(Self.exclusiveIndices.contains(index), "too many tests need a GPU of their own")
-    try self.init(index: index)
+    try self.init(index: index, memorySize: memorySize)
   }
 
-  private init(index: Int) throws {
+  private init(index: Int, memorySize: Int = 0) throws {
     let directory = try #require(Self.directory).get()
     let libraries = directory.appending(path: "lib").path
-    var installation = TorchInstallation(version: "simulated", libraryDirectory: libraries)
+    let gpu = TorchInstallation.GPU(type: .cuda, index: index, id: "", name: "", totalMemory: memorySize, freeMemory: 0)
+    var installation = TorchInstallation(version: "simulated", libraryDirectory: libraries, gpus: [gpu])
     installation.preloadedLibraries = [directory.appending(path: Self.runtimePath).path]
     device = try TorchDevice(installation, .cuda, index: index)
     library = dlopen("\(libraries)/libtorch.so", RTLD_NOW)
@@ -70,10 +83,11 @@ package struct SimulatedGPU: @unchecked Sendable {
   }
 
   package var counts: Counts {
-    let values = (0..<8).map { Int(state[$0]) }
+    let values = (0..<12).map { Int(state[$0]) }
     return Counts(
       operators: values[2], uploads: values[3], downloads: values[4], allocations: values[5], usedMemory: values[6],
-      peakMemory: values[7])
+      peakMemory: values[7], bytes: values[8], uploadedBytes: values[9], downloadedBytes: values[10],
+      pageableUploads: values[11])
   }
 
   /// Limits the memory that can be reserved from now on.

@@ -19,7 +19,8 @@ package struct BenchStepCommand: ParsableCommand {
     discussion: """
       A step consists of forward pass, loss, backward pass and Adam update. Uses random images, of 105 x 135 pixels \
       for compact and vgg16 and 224 x 224 pixels for other architectures. Prints the median and minimum time per image \
-      after two warm-up steps, and the peak memory.
+      after two warm-up steps, and the peak memory. On a GPU, each time is the mean of ten steps, since a training \
+      reads the loss that often.
       """)
 
   @Option(help: "Architecture, such as compact, vgg16 or resnet18, or an ONNX file.") var model: BenchModel = .compact
@@ -40,6 +41,8 @@ package struct BenchStepCommand: ParsableCommand {
 
   @Option(help: "Python interpreter that can import PyTorch, for torch-cpu and gpu.") var python = "python3"
 
+  @Flag(help: "Train in mixed precision, with torch-cpu and gpu.") var mixedPrecision = false
+
   package init() {}
 
   package func run() throws {
@@ -53,15 +56,18 @@ package struct BenchStepCommand: ParsableCommand {
 
   /// - Parameter device: `nil` for the CPU.
   private func measure(on device: TorchDevice?) throws {
-    let settings = StepSettings(model: model, loss: loss, batchSize: batchSize, threads: threads)
+    var settings = StepSettings(model: model, loss: loss, batchSize: batchSize, threads: threads)
+    settings.usesMixedPrecision = mixedPrecision
     var step = BenchStep(settings, seed: 0)
     // The first two steps are a warm-up, and are not timed.
     step.run()
     step.run()
     try device?.throwPendingError()
     let before = device?.statistics
-    var timing = StepTiming(settings, millisecondsPerImage: step.millisecondsPerImage(steps: steps))
-    if let device, let before { timing.device = DeviceUsage(device.statistics - before, steps: steps) }
+    let group = self.device == .gpu ? min(steps, 10) : 1
+    let times = (0..<steps / group).map { _ in step.millisecondsPerImage(steps: group) }
+    var timing = StepTiming(settings, millisecondsPerImage: times)
+    if let device, let before { timing.device = DeviceUsage(device.statistics - before, steps: times.count * group) }
     try device?.throwPendingError()
     print(try jsonLine(timing))
   }
@@ -168,6 +174,7 @@ package struct StepSettings: Sendable {
   package let loss: BenchLoss
   package let batchSize: Int
   package let threads: Int
+  package var usesMixedPrecision = false
 
   package init(model: BenchModel, loss: BenchLoss, batchSize: Int, threads: Int = 1) {
     self.model = model
@@ -183,6 +190,7 @@ package struct BenchStep {
 
   private let network: Network
   private let objective: Objective
+  private let mode: TrainingMode
   private let images: Tensor
   private let classIndices: [Int]
 
@@ -196,6 +204,7 @@ package struct BenchStep {
   package init(_ settings: StepSettings, seed: UInt64) {
     network = settings.model.network
     objective = settings.loss.objective
+    mode = TrainingMode(seed: 0, usesMixedPrecision: settings.usesMixedPrecision)
     parameters = network.initialParameters(seed: seed)
     trainableNames = network.trainableParameterNames
     var random = RandomGenerator(seed: RandomGenerator.derive(seed, "bench"))
@@ -212,8 +221,12 @@ package struct BenchStep {
 
   /// Forward pass, loss, backward pass and Adam update. Returns the loss before the update.
   @discardableResult package mutating func run() -> Float {
+    start().scalar
+  }
+
+  /// Does the same, but does not wait for a device.
+  private mutating func start() -> Tensor {
     let trainable = parameters.requiringGradients(for: trainableNames)
-    let mode = TrainingMode(seed: 0)
     let outputs = network(images, trainable, needsInputGradients: objective.needsInputGradients, training: mode)
     let model = TrainingBatch.Model(network, trainable, trainedParameterNames: trainableNames, mode: mode)
     let batch = TrainingBatch(outputs, classes: classIndices, model: model) { [mitigationMasks] geometry in
@@ -227,13 +240,18 @@ package struct BenchStep {
     for (name, statistic) in outputs.runningStatistics {
       parameters[name] = statistic
     }
-    return loss.scalar
+    return loss.detached
   }
 
-  package mutating func millisecondsPerImage(steps: Int) -> [Double] {
-    let clock = ContinuousClock()
-    let batchSize = Double(classIndices.count)
-    return (0..<steps).map { _ in clock.measure { run() } / .milliseconds(1) / batchSize }
+  /// Returns the mean time of some steps, of which only the last one waits for a device.
+  package mutating func millisecondsPerImage(steps: Int) -> Double {
+    let duration = ContinuousClock().measure {
+      for _ in 1..<steps {
+        _ = start()
+      }
+      run()
+    }
+    return duration / .milliseconds(1) / Double(steps * classIndices.count)
   }
 }
 
@@ -242,7 +260,7 @@ struct DeviceUsage: Encodable {
   private let operators: Int
   private let uploads: Int
 
-  /// The number of waits for the device. One of them is for the loss, which a benchmark reads after each step.
+  /// The number of waits for the device, including those for the loss.
   private let synchronizations: Int
 
   init(_ total: TorchDevice.Statistics, steps: Int) {

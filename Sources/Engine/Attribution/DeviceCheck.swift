@@ -9,15 +9,18 @@ package enum DeviceCheck {
     package let description: String
   }
 
-  /// The maximum difference of a gradient from the CPU's, relative to its norm. GPUs may round the operands of
-  /// convolutions to 10 bits.
+  /// The maximum difference of a gradient from the CPU's, relative to its norm. Mixed precision rounds the operands of
+  /// products to 8 bits.
   private static let tolerance = 0.05
 
   /// The same for the result of a single function, in which rounding errors do not accumulate.
   private static let functionTolerance = 0.01
 
+  /// - Parameter checksMixedPrecision: whether the device will train in mixed precision.
   /// - Throws: `Failure` if the device reports an error, or if its results differ by more than rounding.
-  package static func run(on device: any Device, functions: [Function] = functions) throws {
+  package static func run(
+    on device: any Device, checksMixedPrecision: Bool = false, functions: [Function] = functions
+  ) throws {
     for function in functions {
       let name = "`\(function.name)`"
       let results = try results(of: name, on: device) { function.compute().map { $0?.array ?? [] } }
@@ -25,8 +28,11 @@ package enum DeviceCheck {
         try compare(found, with: expected, tolerance: functionTolerance, subject: "the result of \(name)")
       }
     }
-    let (found, expected) = try results(of: "a training step", on: device, gradients)
-    try compare(found, with: expected)
+    for isMixed in checksMixedPrecision ? [false, true] : [false] {
+      let name = "a training step" + (isMixed ? " in mixed precision" : "")
+      let (found, expected) = try results(of: name, on: device) { try gradients(usesMixedPrecision: isMixed) }
+      try compare(found, with: expected, of: name)
+    }
   }
 
   private static func results<Value>(
@@ -41,9 +47,10 @@ package enum DeviceCheck {
     return (found, try onCPU(compute))
   }
 
-  package static func compare(_ found: [String: [Float]], with expected: [String: [Float]]) throws {
+  package static func compare(_ found: [String: [Float]], with expected: [String: [Float]], of step: String) throws {
     for (name, expected) in expected.sorted(by: { $0.key < $1.key }) {
-      try compare(found[name] ?? [], with: expected, tolerance: tolerance, subject: "the gradient of `\(name)`")
+      let subject = "the gradient of `\(name)` in \(step)"
+      try compare(found[name] ?? [], with: expected, tolerance: tolerance, subject: subject)
     }
   }
 
@@ -55,23 +62,28 @@ package enum DeviceCheck {
     let difference = norm(zip(found, expected).map { $0 - $1 }) / norm(expected)
     guard difference <= tolerance, found.count == expected.count else {
       let amount = Int(exactly: (100 * difference).rounded(.up)).map { "\($0) %" } ?? "a huge or non-finite amount"
-      throw Failure(description: "it computes wrong results: \(subject) in a test differs from the CPU's by \(amount)")
+      throw Failure(description: "it computes wrong results: in a test, \(subject) differs from the CPU's by \(amount)")
     }
   }
 
   /// The gradients of a loss that contains a class activation map, with the operations of common networks.
-  private static func gradients() throws -> [String: [Float]] {
+  /// Its functions are smooth, since rounding would change which element is a maximum, or above 0.
+  private static func gradients(usesMixedPrecision: Bool) throws -> [String: [Float]] {
     var network = Network(name: "check", inputShape: [16, 16, 3])
-    let convolution = Convolution(filters: 16, window: Window(3, stride: 1, padding: 1))
-    let layers: [(String, any LayerOperation)] = [
-      ("conv1", convolution), ("bn1", BatchNormalization()), ("relu1", Activation.relu), ("maxpool", MaxPool()),
-      ("conv2", convolution), ("relu2", Activation.relu), ("flatten", Reshaping([8 * 8 * 16])), ("fc1", Dense(8)),
-      ("relu3", Activation.relu), ("fc2", Dense(3)),
+    let images = Network.imagesIndex
+    let layers: [(String, any LayerOperation, [Int])] = [
+      ("conv1", Convolution(filters: 16, window: Window(3, stride: 2, padding: 1)), [images]),
+      ("bn1", BatchNormalization(), [0]), ("silu1", Activation.silu, [1]),
+      ("conv2", Convolution(filters: 16, window: Window(3, padding: 1), groups: 16, hasBias: true), [2]),
+      ("norm", LayerNormalization(epsilon: 1e-5), [3]), ("keys", Dense(16, hasBias: false), [4]),
+      ("scores", MatrixMultiplication(transposesRight: true, scale: 0.1), [4, 5]), ("weights", Softmax(), [6]),
+      ("means", MatrixMultiplication(), [7, 4]), ("fc1", Dense(8), [8]), ("gelu", Activation(.gelu), [9]),
+      ("flatten", Reshaping([8 * 8 * 8]), [10]), ("fc2", Dense(3, initializer: .fanInUniform), [11]),
     ]
-    for (name, operation) in layers {
-      try network.add(name, operation)
+    for (name, operation, inputs) in layers {
+      try network.add(name, operation, inputs)
     }
-    network.attributionLayers = ["relu2"]
+    network.attributionLayers = ["norm"]
     let names = network.trainableParameterNames
     let parameters = network.initialParameters(seed: 1).requiringGradients(for: names)
     let shape: Shape = [4, 16, 16, 3]
@@ -79,18 +91,12 @@ package enum DeviceCheck {
       let level: Int = index * 7919 % 1009
       return Float(level) / 504 - 1
     }
-    let images = Tensor(shape, pixels)
-    let objective = Objective(
-      classification: CrossEntropy(),
-      terms: [.init(MapFunctionLoss(EnergyLoss(), method: HiResCAM()), weight: 1)])
-    let outputs = network(images, parameters, training: TrainingMode(seed: 1))
-    let batch = TrainingBatch(outputs, classes: [0, 1, 2, 0]) { geometry in
-      let rows = geometry.rows.cellCount
-      let columns = geometry.columns.cellCount
-      let mask = (0..<4 * rows * columns).map { index -> Float in index % columns < columns / 2 ? 1 : 0 }
-      return Tensor([4, rows, columns], mask)
-    }
-    let gradients = gradient(of: objective(batch), wrt: names.map { parameters[$0] }, isDifferentiable: false)
+    let outputs = network(
+      Tensor(shape, pixels), parameters, training: TrainingMode(seed: 1, usesMixedPrecision: usesMixedPrecision))
+    let classes = [0, 1, 2, 0]
+    let map = HiResCAM().maps(of: outputs, classes: classes, isDifferentiable: true)[0]
+    let loss = CrossEntropy()(logits: outputs.logits, classes: classes) + (map * map).sum()
+    let gradients = gradient(of: loss, wrt: names.map { parameters[$0] }, isDifferentiable: false)
     return Dictionary(uniqueKeysWithValues: zip(names, gradients.map(\.array)))
   }
 }

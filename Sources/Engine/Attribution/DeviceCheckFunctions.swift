@@ -1,5 +1,7 @@
+import Autodiff
 import Foundation
 import Kernels
+import Networks
 
 extension DeviceCheck {
   /// A small computation that calls a function of the default device, or its counterpart on the CPU if there is none.
@@ -18,7 +20,15 @@ extension DeviceCheck {
   /// All functions of `Device`. Each comes after the others that it needs, so that the first failure is the cause.
   package static let functions: [Function] = [
     Function("buffer(copying)") { [x] },
+    Function("buffer(dividing)") {
+      [([7, 254] as [UInt8]).withUnsafeBufferPointer { device?.buffer(dividing: $0, by: 2) } ?? Buffer([3.5, 127])]
+    },
     Function("buffer(repeating)") { [device?.buffer(repeating: 3, count: 2) ?? Buffer([3, 3])] },
+    Function("copies") { device?.copies(of: [x, shift], as: .float32) ?? [x, shift] },
+    Function("joined") { [device?.joined([x, shift]) ?? Buffer(x.array + shift.array)] },
+    Function("multiply") {
+      device?.multiply([x, shift], by: Buffer([3])) ?? [x, shift].map { ElementWise.affine($0, scale: 3, offset: 0) }
+    },
     unary("exponential", .exponential) { expf($0) },
     unary("logarithm", .logarithm) { logf($0) },
     unary("inverseSquareRoot", .inverseSquareRoot) { 1 / sqrtf($0) },
@@ -26,6 +36,7 @@ extension DeviceCheck {
     unary("power", .power(1.5)) { powf($0, 1.5) },
     Function("apply(sigmoid)") { [ElementWise.sigmoid(x)] },
     Function("apply(relu)") { [ElementWise.relu(x)] },
+    Function("apply(absolute)") { [ElementWise.abs(x)] },
     Function("apply(gelu)") { [ElementWise.gelu(x)] },
     Function("apply(affine)") { [0, 1].map { ElementWise.affine(x, scale: 2, offset: $0) } },
     Function("apply(clip)") { [ElementWise.clip(x, -0.3, 0.6)] },
@@ -36,8 +47,8 @@ extension DeviceCheck {
     Function("apply(divide)") { [ElementWise.divide(x, positive)] },
     Function("apply(selectWherePositive)") { [ElementWise.select(x, wherePositive: ElementWise.relu(y))] },
     Function("apply(geluGradient)") { [ElementWise.gelu(x, derivative: 1, times: y)] },
-    Function("apply(movingAverage)") { [ElementWise.movingAverage(x, adding: y, decay: 0.8)] },
     Function("sum") { [PerChannel.sum(x, channels: 4)] },
+    Function("mean") { [Tensor([pixels, 4], x).mean(axes: [0]).buffer] },
     Function("indices") { [numbers(indices)] },
     Function("argmax") { [numbers(maxima)] },
     Function("gather") { [indices, maxima].map { Indexing.gather(x, indices: $0) } },
@@ -45,26 +56,35 @@ extension DeviceCheck {
     Function("concatenate") { [Indexing.concatenate([x, shift], rowLengths: [count / 2, 2])] },
     Function("elements") { [Indexing.read(x, view)] },
     Function("add") { [Indexing.add(y, to: x, view)] },
+    Function("scatter") { [Tensor([pixels, 4], x).padded(before: [1, 0], after: [0, 2]).buffer] },
     Function("softmax") { [Rows.softmax(x, rowLength: 8)] },
     Function("softmaxGradient") { [Rows.softmaxGradient(y, output: Rows.softmax(x, rowLength: 8), rowLength: 8)] },
-    Function("standardize") { [Rows.standardize(x, rowLength: 8, epsilon: epsilon)] },
-    Function("standardizeGradient") {
-      let output = Rows.standardize(x, rowLength: 8, epsilon: epsilon)
-      return [Rows.standardizeGradient(y, output: output, x: x, rowLength: 8, epsilon: epsilon)]
-    },
     Function("channelAffine") { [PerChannel.affine(x, scale: scale, offset: shift)] },
     Function("channelAffineGradient") {
       let gradients = PerChannel.affineReluGradient(y, output: positive, x: x, scale: scale, needsAddendGradient: false)
       return [gradients.x, gradients.scale, gradients.offset, PerChannel.sumOfProducts(x, y, channels: 4)]
     },
     Function("channelMoments") { [moments.mean, moments.variance] },
-    Function("normalize", normalize),
-    Function("normalizationGradient", normalizationGradient),
-    Function("maximum") { windows.flatMap(maximum) },
+    fused("silu", [("layer", Activation.silu, [-1])]),
+    Function("apply(logSoftmax)") { valuesAndGradients([Tensor([16, 8], x).asVariable]) { logSoftmax($0[0]) } },
+    fused("layerNormalization", [("layer", LayerNormalization(epsilon: epsilon), [-1])]),
+    fused("normalization", [("layer", BatchNormalization(epsilon: epsilon), [-1])], freezesBatchNorm: true),
+    fused("batchNormalization", [("layer", BatchNormalization(epsilon: epsilon), [-1])]),
+    fused(
+      "attention",
+      [
+        ("keys", Dense(8, hasBias: false), [-1]),
+        ("scores", MatrixMultiplication(transposesRight: true, scale: 0.5), [-1, 0]),
+        ("weights", Softmax(), [1]), ("means", MatrixMultiplication(), [2, -1]),
+      ]),
+    Function("maximum") { poolings.map { MaxPooling.maximum(x, shape: $0).values } },
+    Function("maximumGradient") { poolings.map { MaxPooling.maximum(x, shape: $0) }.map(MaxPooling.scatter) },
     Function("matrixProduct") {
       [
         DenseProduct.multiply(x, isTransposed: true, y, isTransposed: false, rows: 16, columns: 16, inner: 8),
         DenseProduct.multiply(x, isTransposed: false, y, isTransposed: true, batch: 2, rows: 4, columns: 4, inner: 16),
+        DenseProduct.multiply(
+          x, isTransposed: false, y, isTransposed: false, rows: 4, columns: 4, inner: 32, bias: shift),
       ]
     },
     Function("convolution") { convolutions.flatMap(convolution) },
@@ -77,6 +97,11 @@ extension DeviceCheck {
       ]
       step.update(&all)
       return all.flatMap { [$0.parameter, $0.firstMoment, $0.secondMoment] }
+    },
+    Function("apply(SGDStep)") {
+      var all = [nil, positive].map { SGDStep.Operands(parameter: x, gradient: y, velocity: $0) }
+      SGDStep(learningRate: 0.5, momentum: 0.6, weightDecay: 0.2).update(&all)
+      return all.flatMap { [$0.parameter, $0.velocity] } + ElementWise.movingAverages([x], adding: [y], decay: 0.8)
     },
   ]
 
@@ -91,6 +116,8 @@ extension DeviceCheck {
   private static let windows = [
     Window(3, padding: 1), Window(rows: .init(3, stride: 2, paddingAfter: 1), columns: .init(2, stride: 2)),
   ]
+
+  private static let poolings = windows.map { PoolingShape(batch: 2, height: 4, width: 4, channels: 4, window: $0) }
 
   /// The last convolution is depthwise.
   private static let convolutions = zip(windows, [1, 4]).map { window, groups in
@@ -135,39 +162,33 @@ extension DeviceCheck {
     return (mean, ElementWise.subtract(meanSquare, ElementWise.multiply(mean, mean)))
   }
 
-  private static func transposed(_ x: Buffer, rows: Int) -> Buffer {
-    Indexing.read(x, StridedView(contiguous: [rows, count / rows]).transposed([1, 0]))
+  /// Returns a function of some variables, and its gradients.
+  private static func valuesAndGradients(_ variables: [Tensor], _ function: ([Tensor]) -> Tensor) -> [Buffer?] {
+    let output = function(variables)
+    let gradients = gradient(of: output, wrt: variables, cotangent: Tensor(output.shape, y), isDifferentiable: false)
+    return ([output] + gradients).map(\.buffer)
   }
 
-  /// The CPU has no kernel for batch normalization, so it standardizes one row per channel.
-  private static var standardizedChannels: Buffer {
-    Rows.standardize(transposed(x, rows: pixels), rowLength: pixels, epsilon: epsilon)
-  }
-
-  private static func normalize() -> [Buffer?] {
-    let (mean, variance) = moments
-    let result = device?.normalize(x, mean: mean, variance: variance, scale: scale, shift: shift, epsilon: epsilon)
-    return [result ?? PerChannel.affine(transposed(standardizedChannels, rows: 4), scale: scale, offset: shift)]
-  }
-
-  private static func normalizationGradient() -> [Buffer?] {
-    if let device {
-      let (mean, variance) = moments
-      let result = device.normalizationGradient(y, x: x, mean: mean, variance: variance, scale: scale, epsilon: epsilon)
-      return [result.x, result.scale, result.shift]
+  /// Checks a `FusedFunction` by training the layers that use it.
+  private static func fused(
+    _ name: String, _ layers: [(String, any LayerOperation, [Int])], freezesBatchNorm: Bool = false
+  ) -> Function {
+    Function("apply(\(name))") {
+      var network = Network(name: name, inputShape: [2, 4, 8])
+      for (name, operation, inputs) in layers {
+        guard (try? network.add(name, operation, inputs)) != nil else { preconditionFailure("invalid layer \(name)") }
+      }
+      network.attributionLayers = []
+      let names = network.trainableParameterNames
+      let parameters = network.initialParameters(seed: 1).requiringGradients(for: names)
+      var statistics: [Buffer?] = []
+      let results = valuesAndGradients([Tensor([2, 2, 4, 8], x).asVariable] + names.map { parameters[$0] }) {
+        let outputs = network($0[0], parameters, training: TrainingMode(seed: 1, freezesBatchNorm: freezesBatchNorm))
+        statistics = outputs.runningStatistics.map(\.value.buffer)
+        return outputs.logits
+      }
+      return results + statistics
     }
-    let affine = PerChannel.affineReluGradient(
-      y, output: positive, x: transposed(standardizedChannels, rows: 4), scale: scale, needsAddendGradient: false)
-    let gradient = Rows.standardizeGradient(
-      transposed(affine.x, rows: pixels), output: standardizedChannels, x: transposed(x, rows: pixels),
-      rowLength: pixels, epsilon: epsilon)
-    return [transposed(gradient, rows: 4), affine.scale, affine.offset]
-  }
-
-  private static func maximum(_ window: Window) -> [Buffer?] {
-    let shape = PoolingShape(batch: 2, height: 4, width: 4, channels: 4, window: window)
-    let (values, indices) = MaxPooling.maximum(x, shape: shape)
-    return [values, MaxPooling.scatter(values, indices)]
   }
 
   private static func convolution(_ shape: ConvolutionShape) -> [Buffer?] {

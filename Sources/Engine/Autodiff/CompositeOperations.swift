@@ -10,9 +10,14 @@ extension Tensor {
 
   /// Averages over the given axes, or over all if `nil`. If `keepingAxes`, the averaged axes remain with size 1.
   package func mean(axes: [Int]? = nil, keepingAxes: Bool = false) -> Tensor {
-    let total = sum(axes: axes, keepingAxes: keepingAxes)
-    let elementsPerSum = Float(shape.count) / Float(total.shape.count)
-    return total / elementsPerSum
+    let axes = axes ?? Array(0..<shape.rank)
+    let target = shape.withSizeOne(at: axes)
+    let elementsPerSum = Float(shape.count) / Float(target.count)
+    guard let device = buffer.device else { return sum(axes: axes, keepingAxes: keepingAxes) / elementsPerSum }
+    let mean = result(device.mean(buffer, from: shape, to: target), target) { cotangent, x, _ in
+      (cotangent / elementsPerSum).broadcast(to: x.shape)
+    }
+    return keepingAxes ? mean : mean.reshaped(Shape(otherAxes(than: axes).map { shape[$0] }))
   }
 
   /// The index of the first maximum of each row, that is, over all axes except the first.
@@ -47,9 +52,12 @@ extension Tensor {
 /// The log-softmax of each row of a rows x columns tensor.
 package func logSoftmax(_ x: Tensor) -> Tensor {
   precondition(x.shape.rank == 2, "log-softmax takes rows x columns, not \(x.shape)")
-  // The maximum is subtracted to avoid overflow. It is a constant, since the result does not depend on it.
-  let shifted = x - x.detached.maximumOfRows().reshaped([x.shape[0], 1])
-  return shifted - log(exp(shifted).sum(axes: [1], keepingAxes: true))
+  return fused(.logSoftmax(rowLength: x.shape[1]), [x]) { operands in
+    let x = operands[0]
+    // The maximum is subtracted to avoid overflow. It is a constant, since the result does not depend on it.
+    let shifted = x - x.detached.maximumOfRows().reshaped([x.shape[0], 1])
+    return shifted - log(exp(shifted).sum(axes: [1], keepingAxes: true))
+  }
 }
 
 extension [Tensor] {

@@ -1,6 +1,7 @@
 import Kernels
 
 /// Computes the gradient of `output` with respect to each of `variables`; zeros if the output does not depend on it.
+/// Also in mixed precision, the gradient with respect to a Float32 variable is Float32.
 ///
 /// - Parameters:
 ///   - cotangent: a weight for each element of the output (`grad_outputs` in PyTorch); all ones if `nil`.
@@ -20,7 +21,11 @@ package func gradient(
     let id = ObjectIdentifier(tensor)
     guard let origin = tensor.origin, needsGradient.contains(true) else { continue }
     // The cotangents of the variables are kept; the others are consumed, so that their memory can be reused.
-    guard let cotangent = targets.contains(id) ? cotangents[id] : cotangents.removeValue(forKey: id) else { continue }
+    guard var cotangent = targets.contains(id) ? cotangents[id] : cotangents.removeValue(forKey: id) else { continue }
+    // A pullback computes in the format of its operation.
+    if cotangent.buffer.format != tensor.buffer.format, !(origin.rule is Conversion) {
+      cotangent = cotangent.converted(to: tensor.buffer.format)
+    }
     let firstInputID = ObjectIdentifier(origin.inputs[0])
     if !isDifferentiable, origin.inputs.count == 1, let accumulated = cotangents.removeValue(forKey: firstInputID) {
       cotangents[firstInputID] = origin.rule.pullback(
@@ -44,7 +49,9 @@ package func gradient(
         isDifferentiable ? accumulated + contribution : accumulate(consume accumulated, contribution)
     }
   }
-  return variables.map { cotangents[ObjectIdentifier($0)] ?? Tensor(repeating: 0, $0.shape) }
+  let gradients = zip(variables, variables.map { cotangents[ObjectIdentifier($0)] ?? Tensor(repeating: 0, $0.shape) })
+  gradients.filter { $0.0.buffer.format == .float32 }.map(\.1.buffer).prepareConversions(to: .float32)
+  return gradients.map { $0.buffer.format == .float32 ? $1.converted(to: .float32) : $1 }
 }
 
 /// The tensors between the output and the targets (the variables), consumers before their inputs, and whether each of

@@ -18,9 +18,6 @@ package struct AdamStep: Sendable {
     }
   }
 
-  /// The number of the step, counted from 1.
-  package let number: Int
-
   package let learningRate: Double
   package let beta1: Float
   package let beta2: Float
@@ -30,16 +27,17 @@ package struct AdamStep: Sendable {
   /// The factor by which weight decay multiplies the parameter: 1 - learningRate * weightDecay.
   private let retained: Float
 
-  private let stepSize: Float
+  /// The learning rate, corrected for the bias of the first moment.
+  package let stepSize: Float
 
   /// The factor 1 / sqrt(1 - beta2^number), which corrects the bias of the second moment. It is computed in advance, so
   /// that each element takes only one division and one square root.
-  private let inverseRootCorrection: Float
+  package let inverseRootCorrection: Float
 
+  /// - Parameter number: the number of the step, counted from 1.
   package init(
     number: Int, learningRate: Double, beta1: Double, beta2: Double, epsilon: Double, weightDecay: Double = 0
   ) {
-    self.number = number
     self.learningRate = learningRate
     self.weightDecay = weightDecay
     retained = Float(1 - learningRate * weightDecay)

@@ -163,11 +163,9 @@ package enum DenseProduct {
       a.count == batch * rows * inner && b.count == batch * inner * columns, "matrix sizes do not match their buffers")
     if let bias { precondition(bias.count == columns && batch == 1 && !aTransposed, "a bias needs a single product") }
     if let device = commonDevice(a, b) {
-      let product = device.matrixProduct(
+      return device.matrixProduct(
         a, isTransposed: aTransposed, b, isTransposed: bTransposed, batch: batch, rows: rows, columns: columns,
-        inner: inner)
-      guard let bias else { return product }
-      return device.apply(.add, to: product, bias)
+        inner: inner, bias: bias)
     }
     guard inner > 0 else { return Buffer(repeating: 0, count: batch * rows * columns) }
     let result = Buffer(uninitialized: batch * rows * columns)

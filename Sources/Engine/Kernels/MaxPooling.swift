@@ -29,7 +29,7 @@ package struct PoolingShape: Hashable, Sendable {
   package var outputCount: Int { batch * outputHeight * outputWidth * channels }
 
   /// The pixels of an image as an axis of the input, to which a device's indices of maxima refer.
-  var pixels: IndexedAxis { IndexedAxis(outer: batch, size: height * width, inner: channels) }
+  package var pixels: IndexedAxis { IndexedAxis(outer: batch, size: height * width, inner: channels) }
 }
 
 /// Max-pooling per channel. Windows of 2 x 2 pixels with stride 2 take a faster path, which processes two rows of the
@@ -127,7 +127,7 @@ package enum MaxPooling {
   package static func scatter(_ values: Buffer, _ indices: Indices) -> Buffer {
     let shape = indices.shape
     let indices = indices.buffer
-    if let memory = indices.deviceMemory { return memory.device.scatterAdd(values, at: memory, in: shape.pixels) }
+    if let memory = indices.deviceMemory { return memory.device.maximumGradient(values, at: memory, shape) }
     let result = Buffer(uninitialized: shape.inputCount)
     if shape.hasRowPairs {
       shape.clearUncovered(result)

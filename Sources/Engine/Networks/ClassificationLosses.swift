@@ -41,7 +41,8 @@ package struct CrossEntropy: ClassificationLoss {
 
   package func callAsFunction(logits: Tensor, classes: [Int]) -> Tensor {
     let logProbabilities = logSoftmax(logits.adding(offsets: offsets))
-    let loss = -logProbabilities.gathered(columns: classes).weighted(by: classWeights, classes: classes).mean()
+    let total = logProbabilities.gathered(columns: classes).weighted(by: classWeights, classes: classes).sum()
+    let loss = total / -Float(classes.count)
     guard labelSmoothing > 0 else { return loss }
     // The loss for labels that are the same for all classes. Here, PyTorch weights each class instead of each sample.
     var uniform = -logProbabilities

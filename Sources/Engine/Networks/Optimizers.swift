@@ -89,8 +89,7 @@ package struct Adam: Optimizer {
   }
 }
 
-/// Stochastic gradient descent with momentum, as in PyTorch: v = momentum v + g + weightDecay p, p = p - rate v
-/// (Polyak, 1964).
+/// Stochastic gradient descent with momentum; see `SGDStep`.
 package struct SGD: Optimizer {
   package var momentum: Double
 
@@ -109,28 +108,45 @@ package struct SGD: Optimizer {
     learningRate: (_ parameter: String) -> Double
   ) {
     state.steps += 1
-    while let (name, gradient) = gradients.popLast() {
-      let slot = "sgd_velocity/\(name)"
-      var gradient = gradient.detached
-      if weightDecay > 0 { gradient = gradient + parameters[name].detached * Float(weightDecay) }
-      let velocity = state.slots[slot].map { $0 * Float(momentum) + gradient } ?? gradient
-      state.slots[slot] = velocity
-      parameters[name] = parameters[name].detached - velocity * Float(learningRate(name))
+    for (rate, group) in Dictionary(grouping: gradients, by: { learningRate($0.name).bitPattern }) {
+      var all = group.map { name, gradient in
+        SGDStep.Operands(
+          parameter: parameters[name].buffer, gradient: gradient.buffer,
+          velocity: state.slots.removeValue(forKey: "sgd_velocity/\(name)")?.buffer)
+      }
+      SGDStep(learningRate: Double(bitPattern: rate), momentum: momentum, weightDecay: weightDecay).update(&all)
+      for ((name, gradient), updated) in zip(group, all) {
+        parameters[name] = Tensor(gradient.shape, updated.parameter)
+        state.slots["sgd_velocity/\(name)"] = Tensor(gradient.shape, updated.velocity ?? updated.gradient)
+      }
     }
   }
 }
 
 /// Returns the Euclidean norm of several tensors together.
 package func norm(of tensors: [Tensor]) -> Double {
-  // Only the sums are copied from a device, all at once.
+  if let squares = sumOfSquaresOnDevice(tensors) { return Double(squares.scalar).squareRoot() }
   let squares = tensors.map { PerChannel.sumOfProducts($0.buffer, $0.buffer, channels: $0.shape.sizes.last ?? 1) }
-  let sums = Indexing.concatenate(squares, rowLengths: squares.map(\.count)).array
-  return sums.reduce(0.0) { $0 + Double($1) }.squareRoot()
+  return squares.flatMap(\.array).reduce(0.0) { $0 + Double($1) }.squareRoot()
+}
+
+/// Returns `nil` for tensors in main memory.
+private func sumOfSquaresOnDevice(_ tensors: [Tensor]) -> Tensor? {
+  let buffers = tensors.map(\.buffer)
+  guard let joined = buffers.device?.joined(buffers) else { return nil }
+  let all = Tensor([joined.count], joined)
+  return (all * all).sum()
 }
 
 /// Scales gradients so that their norm together is at most `maxNorm`, as `torch.nn.utils.clip_grad_norm_`.
 package func clipped(_ gradients: [Tensor], maxNorm: Double) -> [Tensor] {
   // PyTorch also adds this number, so that gradients of zero are not divided by zero.
-  let factor = maxNorm / (norm(of: gradients) + 1e-6)
-  return factor < 1 ? gradients.map { $0.detached * Float(factor) } : gradients
+  let epsilon = 1e-6
+  guard let squares = sumOfSquaresOnDevice(gradients), let device = squares.buffer.device else {
+    let factor = maxNorm / (norm(of: gradients) + epsilon)
+    return factor < 1 ? gradients.map { $0.detached * Float(factor) } : gradients
+  }
+  // The factor is not read, since that would wait for the device.
+  let factor = clip(pow(pow(squares, 0.5) + Float(epsilon), -1) * Float(maxNorm), from: 0, to: 1)
+  return zip(gradients, device.multiply(gradients.map(\.buffer), by: factor.buffer)).map { Tensor($0.shape, $1) }
 }

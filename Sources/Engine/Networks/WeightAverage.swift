@@ -17,16 +17,17 @@ package struct WeightAverage {
   /// - Parameter step: counted from 1.
   package mutating func add(_ parameters: Parameters, step: Int) {
     let retained = Float(min(decay, Double(1 + step) / Double(10 + step)))
-    for (name, average) in values {
-      values[name] = average.movingAverage(adding: parameters[name], decay: retained)
-    }
+    let names = Array(values.keys)
+    let averages = Array(values.values).movingAverages(adding: names.map { parameters[$0] }, decay: retained)
+    values = Dictionary(uniqueKeysWithValues: zip(names, averages))
   }
 }
 
-extension Tensor {
-  /// Returns self * decay + x * (1 - decay), as a constant.
-  func movingAverage(adding x: Tensor, decay: Float) -> Tensor {
-    precondition(x.shape == shape, "\(x.shape) cannot be averaged with \(shape)")
-    return Tensor(shape, ElementWise.movingAverage(buffer, adding: x.buffer, decay: decay))
+extension [Tensor] {
+  /// Returns average * decay + x * (1 - decay) for each of these averages, as constants.
+  func movingAverages(adding values: [Tensor], decay: Float) -> [Tensor] {
+    precondition(map(\.shape) == values.map(\.shape), "averages need the shapes of their values")
+    let buffers = ElementWise.movingAverages(map(\.buffer), adding: values.map(\.buffer), decay: decay)
+    return zip(self, buffers).map { Tensor($0.shape, $1) }
   }
 }

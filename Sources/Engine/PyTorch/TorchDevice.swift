@@ -9,6 +9,8 @@ package final class TorchDevice: Device {
   /// The index among the devices of the same type.
   package let index: Int
 
+  package let memorySize: Int
+
   let library: TorchLibrary
   private let state = Mutex(State())
 
@@ -51,6 +53,7 @@ package final class TorchDevice: Device {
     library = try TorchLibrary(installation)
     self.type = type
     self.index = index
+    memorySize = installation.gpus.first { $0.type == type && $0.index == index }?.totalMemory ?? 0
     try check()
   }
 
@@ -67,6 +70,20 @@ package final class TorchDevice: Device {
       return state.error
     }
     if let error { throw error }
+  }
+
+  func count(_ statistic: WritableKeyPath<Statistics, Int>) {
+    state.withLock { $0.statistics[keyPath: statistic] += 1 }
+  }
+
+  /// A tensor of equal values, which is created once.
+  func constant(_ value: Float, _ sizes: [Int] = []) -> TorchTensor {
+    let key = Constant(value: value, sizes: sizes)
+    if let known = state.withLock({ $0.constants[key] }) { return known }
+    let tensor = filled(value, sizes)
+    guard tensor.handle != nil else { return tensor }
+    state.withLock { $0.constants[key] = tensor }
+    return tensor
   }
 }
 
@@ -129,9 +146,14 @@ extension TorchDevice {
     attempt(name, overload: overload, arguments, results: results) ?? Array(repeating: nil, count: results)
   }
 
+  /// Calls an operator whose only result is a tensor of the given sizes.
+  func call(_ name: StaticString, overload: StaticString = "", _ arguments: Argument..., sizes: [Int]) -> TorchTensor {
+    tensor(attempt(name, overload: overload, arguments, results: 1)?[0], sizes)
+  }
+
   /// Calls an operator that changes its arguments and has no results, and returns whether it succeeded.
-  func callInPlace(_ name: StaticString, _ arguments: Argument...) -> Bool {
-    attempt(name, overload: "", arguments, results: 0) != nil
+  func callInPlace(_ name: StaticString, overload: StaticString = "", _ arguments: Argument...) -> Bool {
+    attempt(name, overload: overload, arguments, results: 0) != nil
   }
 
   private func attempt(
@@ -152,7 +174,7 @@ extension TorchDevice {
         library.callOperator(
           UnsafeRawPointer(name.utf8Start).assumingMemoryBound(to: CChar.self),
           UnsafeRawPointer(overload.utf8Start).assumingMemoryBound(to: CChar.self), stack.baseAddress!,
-          library.interfaceVersion)
+          TorchLibrary.interfaceVersion)
       }
       return hasSucceeded ? stack.prefix(results).map { TensorHandle(bitPattern: UInt($0)) } : nil
     }
@@ -198,7 +220,7 @@ extension TorchDevice {
 
   /// Calls a function of PyTorch that computes, records its error, if any, and returns whether it succeeded.
   func run(_ function: () -> TorchLibrary.Status) -> Bool {
-    if type == .cpu { library.limitThreads() }
+    library.limitThreads()
     state.withLock { $0.statistics.operators += 1 }
     guard function() != 0 else { return true }
     record(library.errorMessage)
@@ -215,146 +237,10 @@ extension TorchDevice {
   }
 
   /// Records an error unless one is pending, since the first error is the cause of the others.
-  private func record(_ message: String) {
+  func record(_ message: String) {
     state.withLock { state in
       guard state.error == nil else { return }
       state.error = DeviceError(message)
     }
-  }
-}
-
-extension TorchDevice {
-  /// An uninitialized tensor; contiguous if `strides` is `nil`.
-  func empty(_ sizes: [Int], strides: [Int]? = nil, _ type: ElementType = .float32) -> TorchTensor {
-    var handle: TensorHandle?
-    let status = library.emptyStrided(
-      Int64(sizes.count), sizes.map(Int64.init), (strides ?? Shape(sizes).strides).map(Int64.init),
-      library.elementTypes[type]!, library.deviceTypes[self.type]!, Int32(index), &handle)
-    if status != 0 { record(library.errorMessage) }
-    return TorchTensor(handle, on: self, sizes: sizes, strides: strides, type)
-  }
-
-  /// A tensor on memory that must outlive it.
-  private func tensor(on memory: UnsafeMutableRawPointer, count: Int, _ type: ElementType) -> TorchTensor {
-    var handle: TensorHandle?
-    _ = library.fromMemory(
-      memory, 1, [Int64(count)], [1], 0, library.elementTypes[type]!, library.deviceTypes[.cpu]!, 0, &handle)
-    return TorchTensor(handle, on: self, sizes: [count], type)
-  }
-
-  func upload(_ bytes: UnsafeRawBufferPointer, count: Int, _ type: ElementType) -> TorchTensor {
-    let target = empty([count], type)
-    return upload(bytes, to: target) ? target : target.invalidated
-  }
-
-  /// Copies elements from main memory to a tensor with one axis, and returns whether that succeeded.
-  private func upload(_ bytes: UnsafeRawBufferPointer, to target: TorchTensor) -> Bool {
-    guard let address = bytes.baseAddress, target.count > 0 else { return true }
-    state.withLock { $0.statistics.uploads += 1 }
-    let source = tensor(on: UnsafeMutableRawPointer(mutating: address), count: target.count, target.elementType)
-    // CUDA copies the bytes to a buffer of its own before it returns. Other devices may not, so the call waits.
-    return copy(source, to: target, waits: type != .cuda)
-  }
-
-  /// Copies all elements to main memory; NaN after an error.
-  func read(_ tensor: TorchTensor, to target: UnsafeMutableRawBufferPointer) {
-    guard let address = target.baseAddress, tensor.count > 0 else { return }
-    let source = view(contiguous(tensor), [tensor.count])
-    state.withLock { $0.statistics.synchronizations += 1 }
-    if !copy(source, to: self.tensor(on: address, count: tensor.count, tensor.elementType), waits: true) {
-      // These bytes are a NaN if read as a number, and -1 if read as an index.
-      target.initializeMemory(as: UInt8.self, repeating: 0xFF)
-    }
-  }
-
-  /// Copies all elements, and returns whether that succeeded.
-  func copy(_ source: TorchTensor, to target: TorchTensor, waits: Bool = false) -> Bool {
-    guard let source = requireHandle(of: source), let target = requireHandle(of: target) else { return false }
-    return run { library.copy(target, source, waits ? 0 : 1) }
-  }
-
-  /// The same memory with other sizes and strides, and a first element at another index.
-  func view(_ tensor: TorchTensor, _ sizes: [Int], strides: [Int]? = nil, offset: Int = 0) -> TorchTensor {
-    var handle: TensorHandle?
-    if let original = requireHandle(of: tensor) {
-      let status = library.view(
-        original, Int64(sizes.count), sizes.map(Int64.init), (strides ?? Shape(sizes).strides).map(Int64.init),
-        Int64(offset), &handle)
-      if status != 0 { record(library.errorMessage) }
-    }
-    return TorchTensor(handle, on: self, sizes: sizes, strides: strides, tensor.elementType)
-  }
-
-  func contiguous(_ tensor: TorchTensor) -> TorchTensor {
-    tensor.isContiguous ? tensor : copy(tensor, strides: nil)
-  }
-
-  func copy(_ tensor: TorchTensor, strides: [Int]?) -> TorchTensor {
-    let target = empty(tensor.sizes, strides: strides, tensor.elementType)
-    return copy(tensor, to: target) ? target : target.invalidated
-  }
-
-  /// The tensor of a result whose strides PyTorch has chosen.
-  func tensor(_ handle: TensorHandle?, _ sizes: [Int], _ type: ElementType = .float32) -> TorchTensor {
-    var strides: UnsafePointer<Int64>?
-    guard let handle, library.strides(handle, &strides) == 0, let strides else {
-      return TorchTensor(handle, on: self, sizes: sizes, type)
-    }
-    return TorchTensor(handle, on: self, sizes: sizes, strides: sizes.indices.map { Int(strides[$0]) }, type)
-  }
-
-  /// A tensor of equal values, which is created once.
-  func constant(_ value: Float, _ sizes: [Int] = []) -> TorchTensor {
-    let key = Constant(value: value, sizes: sizes)
-    if let known = state.withLock({ $0.constants[key] }) { return known }
-    let tensor = filled(value, sizes)
-    guard tensor.handle != nil else { return tensor }
-    state.withLock { state in
-      // Some values, such as the number of a training step, are used only once.
-      if state.constants.count >= 1000 { state.constants = [:] }
-      state.constants[key] = tensor
-    }
-    return tensor
-  }
-
-  func filled(_ value: Float, _ sizes: [Int]) -> TorchTensor {
-    let tensor = empty(sizes)
-    guard let handle = tensor.handle else { return tensor }
-    return run { library.fill(handle, Double(value)) } ? tensor : tensor.invalidated
-  }
-
-  /// A buffer in main memory is copied to this device.
-  func tensor(of buffer: Buffer) -> TorchTensor {
-    guard let memory = buffer.deviceMemory else {
-      return buffer.withBytes { upload($0, count: buffer.count, .float32) }
-    }
-    return tensor(of: memory)
-  }
-
-  func tensor(of memory: any DeviceMemory) -> TorchTensor {
-    guard let tensor = memory as? TorchTensor, tensor.torch.type == type, tensor.torch.index == index else {
-      preconditionFailure("the operands of an operation are on different devices")
-    }
-    return tensor
-  }
-
-  func buffer(_ tensor: TorchTensor) -> Buffer {
-    Buffer(tensor, count: tensor.count)
-  }
-
-  func delete(_ handle: TensorHandle?) {
-    if let handle { _ = library.deleteTensor(handle) }
-  }
-
-  package func buffer(copying values: UnsafeBufferPointer<Float>) -> Buffer {
-    buffer(upload(UnsafeRawBufferPointer(values), count: values.count, .float32))
-  }
-
-  package func buffer(repeating value: Float, count: Int) -> Buffer {
-    buffer(filled(value, [count]))
-  }
-
-  package func indices(copying values: [Int]) -> any DeviceMemory {
-    values.withUnsafeBytes { upload($0, count: values.count, .int64) }
   }
 }

@@ -1,3 +1,4 @@
+import CTorchCalls
 import Files
 import Glibc
 import Kernels
@@ -17,10 +18,11 @@ final class TorchLibrary: @unchecked Sendable {
   /// A value on the stack of `callOperator`: a number, or a pointer to a tensor, a list or an optional value.
   typealias StackValue = UInt64
 
-  /// The first version whose C interface describes errors. Without that, a lack of memory looks like any other one.
-  static let minVersion = "2.13"
+  /// The first version whose C interface passes lists and strings.
+  static let minVersion = "2.10"
 
-  let interfaceVersion: UInt64
+  /// The version for whose schemas the calls are written. Later versions adapt the arguments if a schema changes.
+  static let interfaceVersion: UInt64 = 0x020a_0000_0000_0000
 
   /// Calls an operator by the name and overload name of its schema. The arguments on the stack are replaced by the
   /// results. The call deletes the arguments, and the caller must delete the results.
@@ -35,6 +37,12 @@ final class TorchLibrary: @unchecked Sendable {
   let allocate: @convention(c) (Int) -> UnsafeMutableRawPointer
 
   let copyHandle: @convention(c) (TensorHandle, NewTensor) -> Status
+  let undefinedTensor: @convention(c) (NewTensor) -> Status
+
+  /// Creates a tensor without axes in main memory.
+  let scalar: @convention(c) (Float, NewTensor) -> Status
+
+  let elementType: @convention(c) (TensorHandle, UnsafeMutablePointer<Int32>) -> Status
   let deleteTensor: @convention(c) (TensorHandle) -> Status
   let strides: @convention(c) (TensorHandle, UnsafeMutablePointer<UnsafePointer<Int64>?>) -> Status
 
@@ -66,8 +74,11 @@ final class TorchLibrary: @unchecked Sendable {
       TensorHandle, UnsafePointer<Int64>, Int64, UnsafePointer<CChar>, UnsafePointer<Double>, NewTensor
     ) -> Status
 
-  /// The last error of this thread.
-  private let lastError: @convention(c) () -> UnsafePointer<CChar>?
+  /// The C++ function of the gradient of ReLU, for `heatsweep_torch_call_with_zero`.
+  let thresholdGradient: UnsafeMutableRawPointer
+
+  /// The last error of this thread; `nil` before PyTorch 2.13.
+  private let lastError: (@convention(c) () -> UnsafePointer<CChar>?)?
 
   /// Sets the number of threads for the calling thread; `nil` if PyTorch was built without OpenMP.
   private let setThreadCount: (@convention(c) (Int32) -> Void)?
@@ -99,11 +110,13 @@ final class TorchLibrary: @unchecked Sendable {
     }
 
     callOperator = try function("torch_call_dispatcher")
-    interfaceVersion = try function("aoti_torch_abi_version", as: (@convention(c) () -> UInt64).self)()
     newList = try function("torch_new_list_reserve_size")
     append = try function("torch_list_push_back")
     newString = try function("torch_new_string_handle")
     copyHandle = try function("aoti_torch_new_tensor_handle")
+    undefinedTensor = try function("aoti_torch_new_uninitialized_tensor")
+    scalar = try function("aoti_torch_scalar_to_tensor_float32")
+    elementType = try function("aoti_torch_get_dtype")
     deleteTensor = try function("aoti_torch_delete_tensor_object")
     strides = try function("aoti_torch_get_strides")
     emptyStrided = try function("aoti_torch_empty_strided")
@@ -113,7 +126,9 @@ final class TorchLibrary: @unchecked Sendable {
     subtract = try function("aoti_torch_aten_subtract_Tensor")
     fill = try function("aoti_torch_aten_fill__Scalar")
     pad = try function("aoti_torch_aten_pad")
-    lastError = try function("torch_exception_get_what_without_backtrace")
+    thresholdGradient = try function("_ZN2at4_ops18threshold_backward4callERKNS_6TensorES4_RKN3c106ScalarE")
+    lastError = optional("torch_exception_get_what_without_backtrace")
+    if lastError == nil { heatsweep_torch_capture_errors() }
     setThreadCount = optional("omp_set_num_threads")
     allocate = try function("_Znwm")
 
@@ -138,7 +153,7 @@ final class TorchLibrary: @unchecked Sendable {
   }
 
   var errorMessage: String {
-    guard let message = lastError() else { return "PyTorch reported an error" }
+    guard let message = heatsweep_torch_take_error() ?? lastError?() else { return "PyTorch reported an error" }
     let lines = String(cString: message).split(whereSeparator: \.isNewline)
     return String(lines.first ?? "")
   }
@@ -151,7 +166,11 @@ final class TorchLibrary: @unchecked Sendable {
 
 /// The element types that heatsweep uses, with PyTorch's names.
 enum ElementType: String, CaseIterable {
-  case float32, int64
+  case float32, bfloat16, int64, uint8
+
+  init(_ format: FloatFormat) {
+    self = format == .bfloat16 ? .bfloat16 : .float32
+  }
 }
 
 /// The kinds of processors that PyTorch supports and heatsweep uses, with PyTorch's names.

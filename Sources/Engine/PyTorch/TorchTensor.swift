@@ -24,7 +24,12 @@ final class TorchTensor: DeviceMemory {
 
   var isValid: Bool { handle != nil }
 
+  var format: FloatFormat { elementType == .bfloat16 ? .bfloat16 : .float32 }
+
   var count: Int { sizes.reduce(1, *) }
+
+  /// Whether each element has its own address in memory, without gaps between them.
+  var isDense: Bool { isContiguous || StridedView(sizes: sizes, strides: strides).inverse != nil }
 
   /// An invalid tensor of the same sizes, which replaces this one if its elements could not be written.
   var invalidated: TorchTensor { TorchTensor(nil, on: torch, sizes: sizes, strides: strides, elementType) }

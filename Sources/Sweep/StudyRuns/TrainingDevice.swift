@@ -38,7 +38,7 @@ package enum TrainingDevice: Sendable {
     case .cpu: return (.cpu, nil)
     case .torchCPU:
       let device = try TorchDevice(TorchInstallation(python: python), .cpu)
-      try DeviceCheck.run(on: device)
+      try DeviceCheck.run(on: device, checksMixedPrecision: Processor.hasBFloat16)
       return (.torch(device, name: "PyTorch's CPU", slot: nil), nil)
     case .gpu, .auto:
       do {
@@ -121,6 +121,6 @@ extension TorchDevice {
   /// Throws if the GPU cannot be used, or if its results differ from the CPU's.
   package convenience init(testing gpu: TorchInstallation.GPU, of installation: TorchInstallation) throws {
     try self.init(installation, gpu.type, index: gpu.index)
-    try DeviceCheck.run(on: self)
+    try DeviceCheck.run(on: self, checksMixedPrecision: gpu.hasBFloat16)
   }
 }

@@ -104,7 +104,7 @@ struct Divergence: Error {
 extension Parameters {
   /// Throws the error of the device if it has one, and otherwise `Divergence` unless some parameters are finite.
   func requireFinite(_ names: [String], after step: String) throws {
-    let areFinite = try checkingDevice { names.allSatisfy { self[$0].buffer.isFinite } }
+    let areFinite = try checkingDevice { names.map { self[$0].buffer }.areFinite }
     guard areFinite else { throw Divergence(reason: "a weight is not finite after \(step)") }
   }
 }

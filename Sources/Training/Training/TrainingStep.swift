@@ -119,7 +119,8 @@ struct TrainingStep {
         classWeights: classWeights, labelSmoothing: arm.labelSmoothing, offsets: batch.logitOffsets)
     let objective = Objective(classification: loss, terms: batch.mitigations.compactMap(\.applied.lossTerm))
     let mode = TrainingMode(
-      seed: RandomGenerator.derive(seed, "step", "\(step)"), freezesBatchNorm: arm.batchNorm == .frozen)
+      seed: RandomGenerator.derive(seed, "step", "\(step)"), freezesBatchNorm: arm.batchNorm == .frozen,
+      usesMixedPrecision: usesMixedPrecision)
     let outputs = batch.input.outputs(
       of: network, parameters, layers: objective.layers, needsInputGradients: objective.needsInputGradients,
       training: mode)

@@ -54,11 +54,9 @@ enum Operations {
     },
     "normalized": { inputs in
       let (mean, variance) = inputs[0].channelMoments
-      if let device = inputs[0].buffer.device {
-        return squared(
-          inputs[0].normalized(
-            on: device, by: (mean, variance), scale: inputs[1], shift: inputs[2], epsilon: 1e-5, adding: nil,
-            appliesRelu: false))
+      let running = [0, 1].map { Tensor(repeating: $0, mean.shape) }
+      if let fused = normalized(inputs + running, epsilon: 1e-5, momentum: 0.9, adding: nil, appliesRelu: false) {
+        return squared(fused.output)
       }
       let scale = inputs[1] * inverseSquareRoot(variance + 1e-5)
       return squared(inputs[0].channelAffine(scale: scale, offset: inputs[2] - mean * scale))

@@ -7,13 +7,15 @@
 //   processor accepts it. The process ends with a segmentation fault.
 // - Operators reject operands in main memory, except single numbers, and operands on another GPU.
 // - Operators reject arguments that only the kernels of the CPU accept; see `Arguments`.
+// - Uploads from memory that is not pinned, and operators on lists that one kernel cannot process, cost what they do.
 // - New memory contains NaN, and operators reject tensors that extend beyond their memory.
 // - All processes share the memory of a GPU, which may be exhausted, and a GPU may stop working.
 //
 // Not simulated: errors that appear only in a later call, the rounding and speed of CUDA's kernels, and kernels that
-// wait for the GPU themselves.
+// wait for the GPU themselves. With the variable SIMULATED_TRACE, each operator is printed with its bytes.
 
 #include <ATen/EmptyTensor.h>
+#include <ATen/Functions.h>
 #include <ATen/Parallel.h>
 #include <c10/core/CPUAllocator.h>
 #include <c10/core/impl/DeviceGuardImplInterface.h>
@@ -27,6 +29,7 @@
 #include <fstream>
 #include <map>
 #include <mutex>
+#include <set>
 
 namespace {
 
@@ -47,6 +50,10 @@ struct SharedState {
   std::atomic<int64_t> allocations;
   // The memory of all tensors in bytes, now and at most.
   std::atomic<int64_t> used, peak;
+  // The bytes that operators have read and written, and those that were copied from and to main memory.
+  std::atomic<int64_t> bytes, uploadedBytes, downloadedBytes;
+  // Uploads from memory that is not pinned. They wait for the GPU.
+  std::atomic<int64_t> pageableUploads;
   // The memory that each process has reserved.
   struct {
     std::atomic<int64_t> process, size;
@@ -81,6 +88,13 @@ class GPU {
     // Such a GPU passes the test in `torch.py`, as it does if only cuDNN lacks kernels for it.
     const char *unsupported = getenv("SIMULATED_UNSUPPORTED_GPU");
     TORCH_CHECK(!unsupported || atoi(unsupported) != index, "cuDNN error: CUDNN_STATUS_NOT_SUPPORTED_ARCH_MISMATCH");
+  }
+
+  void count(const std::string &name, int64_t bytes, int kernels = 1) {
+    static const bool isTraced = getenv("SIMULATED_TRACE");
+    if (isTraced) fprintf(stderr, "%s %ld\n", name.c_str(), bytes);
+    shared->operators += kernels;
+    shared->bytes += bytes;
   }
 
   // Like PyTorch, reserves segments for small tensors, and keeps the memory of large ones for others of the same size.
@@ -292,6 +306,21 @@ c10::IValue replacingTensors(const c10::IValue &value, const Conversion &convert
   return list;
 }
 
+// The bytes of the tensors in an argument or a result. Repeated elements count once.
+int64_t byteCount(const c10::IValue &value) {
+  int64_t sum = 0;
+  replacingTensors(value, [&](const at::Tensor &tensor) {
+    int64_t size = tensor.defined() ? tensor.itemsize() : 0;
+    for (int axis = 0; size > 0 && axis < tensor.dim(); ++axis) size *= tensor.stride(axis) ? tensor.size(axis) : 1;
+    sum += size;
+    return tensor;
+  });
+  return sum;
+}
+
+const std::set<std::string> products = {"aten::mm", "aten::bmm", "aten::addmm", "aten::convolution",
+                                        "aten::convolution_backward"};
+
 // The arguments of a call, and what CUDA's kernels require of them beyond the checks that they share with the CPU's.
 class Arguments {
  public:
@@ -303,9 +332,53 @@ class Arguments {
     if (name == "aten::native_batch_norm") checkNormalization();
     if (name == "aten::native_batch_norm_backward") checkNormalizationGradient();
     if (name == "aten::_fused_adamw_") checkAdam();
-    if (name == "aten::_softmax_backward_data") {
+    if (name == "aten::_fused_sgd_") checkSGD();
+    if (name == "aten::_softmax_backward_data" || name == "aten::_log_softmax_backward_data") {
       require(value("input_dtype").toScalarType() == tensor("grad_output").scalar_type(), "operands of one type");
     }
+    static const std::set<std::string> unpromoted = {
+        "aten::native_layer_norm", "aten::_softmax_backward_data", "aten::_log_softmax_backward_data",
+        "aten::max_pool2d_with_indices_backward", "aten::scatter_add", "aten::scatter_add_"};
+    if (products.contains(name) || unpromoted.contains(name)) require(types().size() == 1, "operands of one type");
+    if (name == "aten::native_layer_norm_backward") {
+      require(tensor("grad_out").dtype() == tensor("input").dtype(), "operands of one type");
+    }
+    static const std::set<std::string> arithmetic = {"aten::add", "aten::sub", "aten::mul", "aten::div", "aten::gt",
+                                                     "aten::lt"};
+    for (const c10::IValue &argument : values) {
+      replacingTensors(argument, [&](const at::Tensor &x) {
+        require(!x.defined() || !x.is_cpu() || x.dim() > 0 || arithmetic.contains(name), "numbers on the GPU");
+        return x;
+      });
+    }
+  }
+
+  // An operator on lists launches a kernel per tensor unless each list has one type, and all have one dense layout.
+  int kernelCount() const {
+    if (!schema.name().starts_with("aten::_foreach_")) return 1;
+    const std::vector<at::Tensor> first = values[0].toTensorVector();
+    for (const c10::IValue &argument : values) {
+      if (!argument.isTensorList()) continue;
+      const std::vector<at::Tensor> tensors = argument.toTensorVector();
+      for (size_t index = 0; index < first.size(); ++index) {
+        if (!isLaidOutLike(tensors[index], first[index]) || tensors[index].dtype() != tensors[0].dtype()) {
+          return first.size();
+        }
+      }
+    }
+    return 1;
+  }
+
+  // The floating-point types of the tensors.
+  std::set<at::ScalarType> types() const {
+    std::set<at::ScalarType> types;
+    for (const c10::IValue &argument : values) {
+      replacingTensors(argument, [&](const at::Tensor &x) {
+        if (x.defined() && x.is_floating_point()) types.insert(x.scalar_type());
+        return x;
+      });
+    }
+    return types;
   }
 
  private:
@@ -326,8 +399,10 @@ class Arguments {
     for (const char *name : names) {
       if (!has(name)) continue;
       const at::Tensor x = tensor(name);
-      require(x.is_cuda() && x.dim() == 1 && x.numel() == input.size(1) && x.dtype() == input.dtype(),
-              std::string("a vector with one number per channel as ") + name);
+      // The CPU saves no statistics outside of training.
+      const bool isUnused = x.numel() == 0 && std::string(name).starts_with("save_") && !value("train").toBool();
+      require(x.is_cuda() && x.dim() == 1 && (isUnused || x.numel() == input.size(1)) && x.scalar_type() == at::kFloat,
+              std::string("a vector with one float per channel as ") + name);
     }
   }
 
@@ -339,21 +414,34 @@ class Arguments {
 
   void checkNormalizationGradient() const {
     require(has("save_mean") && has("save_invstd"), "saved statistics");
+    require(tensor("grad_out").dtype() == tensor("input").dtype(), "operands of one type");
     // Without a weight, these gradients would have no elements.
     const c10::List<bool> mask = value("output_mask").toBoolList();
     require(has("weight") || !(mask.get(1) || mask.get(2)), "a weight for the gradients of the weight and the bias");
     checkChannels({"weight", "running_mean", "running_var", "save_mean", "save_invstd"});
   }
 
-  // The kernel reads all tensors in the order of their memory, and the number of the step as a float on the GPU.
-  void checkAdam() const {
+  // The kernels of optimizers read all tensors in the order of their memory.
+  void checkLists(std::initializer_list<const char *> names) const {
+    require(types().size() == 1, "operands of one type");
     const std::vector<at::Tensor> parameters = value("self").toTensorVector();
-    for (const char *name : {"self", "grads", "exp_avgs", "exp_avg_sqs"}) {
+    for (const char *name : names) {
       const std::vector<at::Tensor> tensors = value(name).toTensorVector();
       for (size_t index = 0; index < parameters.size(); ++index) {
         require(isLaidOutLike(tensors.at(index), parameters[index]), std::string("the same dense layout in ") + name);
       }
     }
+  }
+
+  void checkSGD() const {
+    checkLists({"self", "grads"});
+    const bool hasMomentum = value("momentum").toDouble() > 0;
+    require(hasMomentum != value("momentum_buffer_list").toList().empty(), "velocities if there is a momentum");
+    if (hasMomentum) checkLists({"momentum_buffer_list"});
+  }
+
+  void checkAdam() const {
+    checkLists({"self", "grads", "exp_avgs", "exp_avg_sqs"});
     for (const at::Tensor &step : value("state_steps").toTensorVector()) {
       require(step.is_cuda() && step.scalar_type() == at::kFloat, "steps that are floats on the GPU");
     }
@@ -361,7 +449,7 @@ class Arguments {
 
   static bool isLaidOutLike(const at::Tensor &a, const at::Tensor &b) {
     if (!a.is_cuda() || !a.is_non_overlapping_and_dense()) return false;
-    if (a.dtype() != b.dtype() || a.sizes() != b.sizes()) return false;
+    if (a.sizes() != b.sizes()) return false;
     for (int axis = 0; axis < a.dim(); ++axis) {
       if (a.size(axis) > 1 && a.stride(axis) != b.stride(axis)) return false;
     }
@@ -374,23 +462,106 @@ void compute(const c10::OperatorHandle &op, torch::jit::Stack *stack) {
   // Tests run in parallel already.
   thread_local const bool hasOneThread = (at::set_num_threads(1), true);
   (void)hasOneThread;
-  Arguments(op.schema(), *stack).check();
+  const c10::FunctionSchema &schema = op.schema();
+  const Arguments arguments(schema, *stack);
+  arguments.check();
+  const int kernels = arguments.kernelCount();
+  // Tensor cores add in Float32. Most CPUs are also far faster that way.
+  const bool isWidened = products.contains(schema.name()) && arguments.types().contains(at::kBFloat16);
   Operands operands;
-  for (auto argument = stack->end() - op.schema().arguments().size(); argument != stack->end(); ++argument) {
+  int64_t bytes = 0;
+  auto argument = stack->end() - schema.arguments().size();
+  for (const c10::Argument &declaration : schema.arguments()) {
     if (argument->isDevice()) {
       operands.gpu = argument->toDevice().index();
       *argument = c10::Device(c10::kCPU);
     }
-    *argument = replacingTensors(*argument, [&](const at::Tensor &tensor) { return operands.onHost(tensor); });
+    if (!declaration.is_out()) bytes += byteCount(*argument);
+    *argument = replacingTensors(*argument, [&](const at::Tensor &tensor) {
+      return isWidened && tensor.defined() ? operands.onHost(tensor).to(at::kFloat) : operands.onHost(tensor);
+    });
+    ++argument;
   }
   if (operands.gpu < 0) operands.gpu = Memory::gpu;
   GPU &gpu = GPU::at(operands.gpu);
   gpu.requireWorking();
-  ++gpu.shared->operators;
   op.callBoxed(stack);
-  for (auto result = stack->end() - op.schema().returns().size(); result != stack->end(); ++result) {
-    *result = replacingTensors(*result, [&](const at::Tensor &tensor) { return operands.onDevice(tensor); });
+  for (auto result = stack->end() - schema.returns().size(); result != stack->end(); ++result) {
+    *result = replacingTensors(*result, [&](const at::Tensor &tensor) {
+      return operands.onDevice(isWidened && tensor.defined() ? tensor.to(at::kBFloat16) : tensor);
+    });
+    bytes += byteCount(*result);
   }
+  const c10::AliasInfo *alias = schema.returns().empty() ? nullptr : schema.returns()[0].alias_info();
+  const bool isView = alias && !alias->isWrite();
+  if (!isView) gpu.count(schema.name(), bytes, kernels);
+}
+
+// CUDA's kernel of attention, by that of the CPU.
+struct Attention {
+  Operands operands;
+  at::Tensor query, key, value;
+
+  Attention(const at::Tensor &q, const at::Tensor &k, const at::Tensor &v) {
+    TORCH_CHECK(q.dtype() == k.dtype() && q.dtype() == v.dtype(), "on CUDA, attention requires operands of one type");
+    query = read(q);
+    key = read(k);
+    value = read(v);
+  }
+
+  at::Tensor read(const at::Tensor &x) {
+    TORCH_CHECK(x.dim() == 4 && x.stride(3) == 1, "on CUDA, attention requires contiguous channels");
+    for (int64_t count : {x.size(3), x.stride(0), x.stride(1), x.stride(2), x.storage_offset()}) {
+      TORCH_CHECK(count * x.itemsize() % 16 == 0, "on CUDA, attention requires operands that are aligned to 16 bytes");
+    }
+    const at::Tensor host = operands.onHost(x);
+    GPU::at(operands.gpu).requireWorking();
+    return host.to(at::kFloat);
+  }
+
+  // The heads of a token are adjacent in memory.
+  at::Tensor result(const at::Tensor &x, const at::Tensor &like) {
+    return operands.onDevice(x.transpose(1, 2).contiguous().to(like.scalar_type()).transpose(1, 2));
+  }
+
+  using Results = std::tuple<at::Tensor, at::Tensor, at::Tensor, at::Tensor>;
+
+  static Results forward(const at::Tensor &q, const at::Tensor &k, const at::Tensor &v,
+                         const std::optional<at::Tensor> &, bool savesSums, double, bool, std::optional<double> scale) {
+    Attention call(q, k, v);
+    const auto [output, sums] =
+        at::_scaled_dot_product_flash_attention_for_cpu(call.query, call.key, call.value, 0, false, {}, scale);
+    GPU::at(call.operands.gpu).count("attention", 2 * (q.nbytes() + k.nbytes()) + sums.nbytes());
+    const at::Tensor seed = at::empty({}, at::kLong);
+    return {call.result(output, q), call.operands.onDevice(savesSums ? sums : at::empty({0})), seed, seed};
+  }
+
+  static Results backward(const at::Tensor &cotangent, const at::Tensor &q, const at::Tensor &k, const at::Tensor &v,
+                          const at::Tensor &, const at::Tensor &output, const at::Tensor &sums, const at::Tensor &,
+                          const at::Tensor &, double, std::array<bool, 4>, bool, std::optional<double> scale) {
+    TORCH_CHECK(cotangent.dtype() == q.dtype(), "on CUDA, attention requires operands of one type");
+    Attention call(q, k, v);
+    const auto [dq, dk, dv] = at::_scaled_dot_product_flash_attention_for_cpu_backward(
+        call.read(cotangent), call.query, call.key, call.value, call.read(output), call.operands.onHost(sums), 0, false,
+        {}, scale);
+    GPU::at(call.operands.gpu).count("attention_backward", 4 * (q.nbytes() + k.nbytes()) + sums.nbytes());
+    return {call.result(dq, q), call.result(dk, q), call.result(dv, q), at::Tensor()};
+  }
+
+  // 2 stands for the efficient kernel.
+  static int64_t choice(const at::Tensor &, const at::Tensor &, const at::Tensor &, const std::optional<at::Tensor> &,
+                        double, bool, std::optional<double>, bool) {
+    return 2;
+  }
+};
+
+// Marks pinned memory.
+void releasePinned(void *tensor) { delete static_cast<at::Tensor *>(tensor); }
+
+at::Tensor pin(const at::Tensor &tensor, std::optional<at::Device>) {
+  auto *copy = new at::Tensor(tensor.clone());
+  return at::for_blob(copy->data_ptr(), tensor.sizes()).context(copy, releasePinned).options(tensor.options())
+      .make_tensor();
 }
 
 at::Tensor empty(at::IntArrayRef sizes, std::optional<at::ScalarType> type, std::optional<at::Layout>,
@@ -418,11 +589,14 @@ at::Tensor &copy(at::Tensor &target, const at::Tensor &source, bool isAsynchrono
   gpu.requireWorking();
   if (source.is_cpu()) {
     ++gpu.shared->uploads;
+    gpu.shared->uploadedBytes += source.nbytes();
+    if (!isAsynchronous || source.storage().data_ptr().get_deleter() != releasePinned) ++gpu.shared->pageableUploads;
   } else if (target.is_cpu()) {
     TORCH_CHECK(!isAsynchronous, "the host could read the copy before it is complete");
     ++gpu.shared->downloads;
+    gpu.shared->downloadedBytes += source.nbytes();
   } else {
-    ++gpu.shared->operators;
+    gpu.count("aten::copy_", byteCount(source) + byteCount(target));
   }
   hostTarget.copy_(hostSource);
   return target;
@@ -444,12 +618,20 @@ TORCH_LIBRARY_IMPL(aten, CUDA, library) {
   library.impl("empty_strided", &emptyStrided);
   library.impl("copy_", &copy);
   library.impl("_local_scalar_dense", &scalar);
-  // CUDA has one kernel for all tensors, whereas the default would copy them one by one.
-  library.impl("_foreach_copy_", torch::CppFunction::makeFromBoxedFunction<&compute>());
-  // Without these lines, PyTorch would look for kernels of CUDA.
-  library.impl("convolution", torch::CppFunction::makeFromBoxedFunction<&compute>());
-  library.impl("convolution_backward", torch::CppFunction::makeFromBoxedFunction<&compute>());
+  // CUDA has one kernel for each of these, whereas the default would compose them of others.
+  for (const char *name : {"_foreach_copy_", "_foreach_mul_.Tensor", "abs", "native_layer_norm", "silu_backward"}) {
+    library.impl(name, torch::CppFunction::makeFromBoxedFunction<&compute>());
+  }
+  // Without these, PyTorch would look for kernels of CUDA, or allocate the results first.
+  for (const std::string &name : products) {
+    library.impl(name.c_str(), torch::CppFunction::makeFromBoxedFunction<&compute>());
+  }
+  library.impl("_scaled_dot_product_efficient_attention", &Attention::forward);
+  library.impl("_scaled_dot_product_efficient_attention_backward", &Attention::backward);
+  library.impl("_fused_sdp_choice", &Attention::choice);
 }
+
+TORCH_LIBRARY_IMPL(aten, CPU, library) { library.impl("_pin_memory", &pin); }
 
 // The state of a GPU, for tests in the same process.
 extern "C" void *simulated_gpu(int index) { return GPU::at(index).shared; }

@@ -40,7 +40,20 @@ package func bfloat16Dense(_ x: Tensor, layers: [(kernel: Tensor, bias: Tensor?)
   return Tensor(shape, BFloat16Product.dense(x.buffer, batch: x.shape[0], rows: rowCount / x.shape[0], layers: buffers))
 }
 
+/// The derivative of `Tensor.converted`. `gradient` converts the cotangent where that is needed.
+struct Conversion: DerivativeRule {
+  func pullback(_ cotangent: Tensor, inputs: [Tensor], output: Tensor, needsGradient: [Bool]) -> [Tensor?] {
+    [cotangent]
+  }
+}
+
 extension Tensor {
+  /// Returns the tensor in another format of its device, for mixed precision. In main memory, it stays Float32.
+  package func converted(to format: FloatFormat) -> Tensor {
+    let converted = buffer.converted(to: format)
+    return converted === buffer ? self : Conversion().record(shape, converted, from: [self])
+  }
+
   /// The nearest numbers with 8 significant bits, by Veltkamp's splitting, which any device can compute.
   package var roundedToBFloat16: Tensor {
     let scaled = detached * 65537

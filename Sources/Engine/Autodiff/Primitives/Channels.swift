@@ -48,23 +48,6 @@ extension Tensor {
     return ChannelAffineRelu().record(shape, values, from: [self, scale, offset, residual].compactMap(\.self))
   }
 
-  /// Computes batch normalization on a device, optionally plus a residual and followed by ReLU. With `channelAffine`,
-  /// both passes would need dozens of operations on a few numbers, for each of which the CPU has to call the device.
-  /// - Parameter moments: `channelMoments`.
-  package func normalized(
-    on device: any Device, by moments: (mean: Tensor, variance: Tensor), scale: Tensor, shift: Tensor, epsilon: Float,
-    adding residual: Tensor?, appliesRelu: Bool
-  ) -> Tensor {
-    var values = device.normalize(
-      buffer, mean: moments.mean.buffer, variance: moments.variance.buffer, scale: scale.buffer, shift: shift.buffer,
-      epsilon: epsilon)
-    if let residual { values = device.apply(.add, to: values, residual.buffer) }
-    if appliesRelu { values = device.apply(.relu, to: values) }
-    let rule = Normalization(device: device, epsilon: epsilon, appliesRelu: appliesRelu)
-    let inputs = [self, scale, shift, moments.mean, moments.variance, residual].compactMap(\.self)
-    return rule.record(shape, values, from: inputs)
-  }
-
   /// The mean and the variance over all pixels, each of shape [channels].
   package var channelMoments: (mean: Tensor, variance: Tensor) {
     let channels = shape.sizes.last ?? 1
@@ -81,20 +64,39 @@ extension Tensor {
   /// A device computes both moments with a single operator.
   private func channelMoments(on device: any Device, channels: Int) -> (mean: Tensor, variance: Tensor) {
     let values = device.channelMoments(buffer, channels: channels)
-    let pixels = Float(shape.count / channels)
-    let mean = result(values.mean, [channels]) { cotangent, x, _ in (cotangent / pixels).broadcast(to: x.shape) }
-    // The derivative with respect to the mean is 0. It is an input since second derivatives flow through it.
+    let mean = channelMean(values.mean)
     let variance = recorded([channels], values.variance, from: [self, mean]) { cotangent, inputs, _, _ in
-      let scale = cotangent * (2 / pixels)
-      return [inputs[0].channelAffine(scale: scale, offset: -(scale * inputs[1])), nil]
+      [inputs[0].cotangent(ofVariance: cotangent, mean: inputs[1]), nil]
     }
     return (mean, variance)
+  }
+
+  /// Records the mean of each channel, which a device has computed, as a function of this tensor.
+  func channelMean(_ values: Buffer) -> Tensor {
+    result(values, [values.count]) { cotangent, x, _ in
+      (cotangent / Float(x.shape.count / cotangent.shape.count)).broadcast(to: x.shape)
+    }
+  }
+
+  /// Returns the cotangent of this tensor from that of its channels' variance. The derivative of the variance with
+  /// respect to the mean is 0, but second derivatives flow through the mean.
+  func cotangent(ofVariance cotangent: Tensor, mean: Tensor) -> Tensor {
+    let scale = cotangent * (2 / Float(shape.count / mean.shape.count))
+    return channelAffine(scale: scale, offset: -(scale * mean))
   }
 }
 
 /// The cotangents of x, scale and offset for x * scale + offset; the offset is optional.
 private func channelAffineCotangents(_ cotangent: Tensor, inputs: [Tensor], needsGradient: [Bool]) -> [Tensor?] {
-  [
+  if let device = cotangent.buffer.device, needsGradient[0], needsGradient[1],
+    !(inputs + [cotangent]).contains(where: \.requiresGradient)
+  {
+    let shape = inputs[1].shape
+    let (x, scale, offset) = device.channelAffineGradient(
+      cotangent.buffer, x: inputs[0].buffer, scale: inputs[1].buffer, channels: shape.count)
+    return [x.map { Tensor(inputs[0].shape, $0) }, Tensor(shape, scale), Tensor(shape, offset)]
+  }
+  return [
     needsGradient[0] ? cotangent.channelAffine(scale: inputs[1]) : nil,
     needsGradient[1] ? channelDotProduct(cotangent, inputs[0]) : nil,
     inputs.count > 2 && needsGradient[2] ? channelSum(cotangent) : nil,
@@ -147,48 +149,6 @@ private struct ChannelMoments: DerivativeRule {
     let perPixel = cotangent / Float(pixels)
     let scale = perPixel.sliced(channels..<2 * channels) * 2
     return (scale, perPixel.sliced(0..<channels) - scale * Tensor([channels], center))
-  }
-}
-
-/// The derivative of batch normalization. The inputs are x, scale, shift, mean, variance and optionally a residual.
-private struct Normalization: DerivativeRule {
-  let device: any Device
-  let epsilon: Float
-  let appliesRelu: Bool
-
-  func pullback(_ cotangent: Tensor, inputs: [Tensor], output: Tensor, needsGradient: [Bool]) -> [Tensor?] {
-    let passed = appliesRelu ? gated(cotangent, by: output.buffer) : cotangent
-    let hasResidual = inputs.count > 5
-    return cotangents(passed, inputs, needsGradient) + (hasResidual ? [passed] : [])
-  }
-
-  private func cotangents(_ cotangent: Tensor, _ inputs: [Tensor], _ needsGradient: [Bool]) -> [Tensor?] {
-    let x = inputs[0]
-    let scale = inputs[1]
-    let mean = inputs[3]
-    let variance = inputs[4]
-    let isDifferentiatedAgain = cotangent.requiresGradient || inputs.contains(where: \.requiresGradient)
-    if !isDifferentiatedAgain, !needsGradient[..<5].contains(false) {
-      // The gradient with respect to x includes what flows through its mean and variance.
-      let gradients = device.normalizationGradient(
-        cotangent.buffer, x: x.buffer, mean: mean.buffer, variance: variance.buffer, scale: scale.buffer,
-        epsilon: epsilon)
-      let scaleGradient = gradients.scale
-      let shiftGradient = gradients.shift
-      return [
-        Tensor(x.shape, gradients.x), Tensor(scale.shape, scaleGradient), Tensor(scale.shape, shiftGradient), nil, nil,
-      ]
-    }
-    let inverseDeviation = inverseSquareRoot(variance + epsilon)
-    let factor = scale * inverseDeviation
-    let xCotangent = needsGradient[0] ? cotangent.channelAffine(scale: factor) : nil
-    guard needsGradient[1..<5].contains(true) else { return [xCotangent, nil, nil, nil, nil] }
-    let sum = channelSum(cotangent)
-    // The sum of cotangent * (x - mean).
-    let product = channelDotProduct(cotangent, x) - sum * mean
-    let scaleCotangent = product * inverseDeviation
-    let varianceCotangent = scaleCotangent * factor * inverseDeviation
-    return [xCotangent, scaleCotangent, sum, -(sum * factor), varianceCotangent * -0.5]
   }
 }
 

@@ -101,16 +101,26 @@ extension ConvolutionShape {
 }
 
 /// Convolves `x` (batch x height x width x inputs) with `weights` (rows x columns x inputs / groups x outputs).
-package func convolution(_ x: Tensor, _ weights: Tensor, window: Window = .same3x3, groups: Int = 1) -> Tensor {
-  TrilinearConvolution(shape: ConvolutionShape(x, weights, window, groups: groups))(x, weights)
+package func convolution(
+  _ x: Tensor, _ weights: Tensor, bias: Tensor? = nil, window: Window = .same3x3, groups: Int = 1
+) -> Tensor {
+  let shape = ConvolutionShape(x, weights, window, groups: groups)
+  let convolution = TrilinearConvolution(shape: shape)
+  guard let bias else { return convolution(x, weights) }
+  guard let device = x.buffer.device else { return convolution(x, weights).addingBias(bias) }
+  requireValuePerChannel(bias.shape, of: shape.outputShape)
+  let values = device.convolution(x.buffer, weights: weights.buffer, bias: bias.buffer, shape: shape)
+  return ConvolutionBias(convolution: convolution, appliesRelu: false)
+    .record(shape.outputShape, values, from: [x, weights, bias])
 }
 
-/// The derivative of a convolution with bias and ReLU, optionally with 2 x 2 max-pooling.
-private struct ConvolutionBiasRelu: DerivativeRule {
+/// The derivative of a convolution with bias, optionally with ReLU and 2 x 2 max-pooling.
+private struct ConvolutionBias: DerivativeRule {
   let convolution: TrilinearConvolution
+  var appliesRelu = true
 
   func pullback(_ cotangent: Tensor, inputs: [Tensor], output: Tensor, needsGradient: [Bool]) -> [Tensor?] {
-    let passed = gated(cotangent, by: output.buffer)
+    let passed = appliesRelu ? gated(cotangent, by: output.buffer) : cotangent
     let cotangents = convolution.pullback(
       passed, inputs: [inputs[0], inputs[1]], output: output, needsGradient: [needsGradient[0], needsGradient[1]])
     return cotangents + [needsGradient[2] ? passed.summed(to: inputs[2].shape) : nil]
@@ -127,11 +137,11 @@ package func convolutionBiasRelu(
   requireValuePerChannel(bias.shape, of: shape.outputShape)
   guard appliesMaxPool else {
     let values = ConvolutionDispatch.forward(input: x.buffer, weights: weights.buffer, bias: bias.buffer, shape: shape)
-    return ConvolutionBiasRelu(convolution: TrilinearConvolution(shape: shape))
+    return ConvolutionBias(convolution: TrilinearConvolution(shape: shape))
       .record(shape.outputShape, values, from: [x, weights, bias])
   }
   let (values, indices) = ConvolutionDispatch.pooledForward(
     input: x.buffer, weights: weights.buffer, bias: bias.buffer, shape: shape)
-  return ConvolutionBiasRelu(convolution: TrilinearConvolution(shape: shape, poolingIndices: indices))
+  return ConvolutionBias(convolution: TrilinearConvolution(shape: shape, poolingIndices: indices))
     .record(shape.pooledOutputShape, values, from: [x, weights, bias])
 }

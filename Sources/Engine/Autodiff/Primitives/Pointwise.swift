@@ -97,7 +97,7 @@ package func clip(_ x: Tensor, from low: Float, to high: Float) -> Tensor {
 
 /// The magnitude of each element. The derivative at 0 is defined as 0.
 package func abs(_ x: Tensor) -> Tensor {
-  relu(x) + relu(-x)
+  x.requiresGradient ? relu(x) + relu(-x) : Tensor(x.shape, ElementWise.abs(x.buffer))
 }
 
 package func tanh(_ x: Tensor) -> Tensor {

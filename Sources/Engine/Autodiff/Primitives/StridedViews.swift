@@ -8,7 +8,9 @@ extension Tensor {
 
   /// Adds this tensor to zeros at the elements of a view: the adjoint of `elements(of:)`.
   fileprivate func scattered(to view: StridedView, shape: Shape) -> Tensor {
-    let values = Indexing.add(buffer, to: takeBuffer(of: Tensor(repeating: 0, shape)), view)
+    let values =
+      buffer.device?.scatter(buffer, view, count: shape.count)
+      ?? Indexing.add(buffer, to: takeBuffer(of: Tensor(repeating: 0, shape)), view)
     return result(values, shape) { cotangent, _, _ in cotangent.elements(of: view) }
   }
 

@@ -6,15 +6,36 @@
 ///
 /// Methods cannot throw. After an error, such as exhausted memory, results are undefined, and `throwPendingError`
 /// throws.
+///
+/// A device may store elements as bfloat16, for mixed precision. Results have the format of their operands, or Float32
+/// if the formats differ. Sums, and the statistics and the parameters of normalization, are always Float32.
 package protocol Device: AnyObject, Sendable {
+  /// The size of the memory in bytes; 0 if it is not known.
+  var memorySize: Int { get }
+
   /// Throws the pending error of the device, if any. It must be called before results are used.
   func throwPendingError() throws
 
   func buffer(copying values: UnsafeBufferPointer<Float>) -> Buffer
 
+  /// Returns values / divisor. They are converted on the device, so that only a quarter of the bytes travel.
+  func buffer(dividing values: UnsafeBufferPointer<UInt8>, by divisor: Float) -> Buffer
+
   func buffer(repeating value: Float, count: Int) -> Buffer
 
   func indices(copying values: [Int]) -> any DeviceMemory
+
+  /// Copies several buffers at once.
+  func copies(of buffers: [Buffer], as format: FloatFormat) -> [Buffer]
+
+  /// Returns the elements of several buffers as one, in an unspecified order.
+  func joined(_ buffers: [Buffer]) -> Buffer
+
+  /// Multiplies several buffers at once by the only element of `factor`.
+  func multiply(_ buffers: [Buffer], by factor: Buffer) -> [Buffer]
+
+  /// Returns `nil` if the device has no operator for these operands.
+  func apply(_ function: FusedFunction, to operands: [Buffer]) -> FusedResult?
 
   func apply(_ function: UnaryFunction, to x: Buffer) -> Buffer
 
@@ -23,6 +44,8 @@ package protocol Device: AnyObject, Sendable {
   func apply(_ function: BinaryFunction, to a: Buffer, _ b: Buffer) -> Buffer
 
   func sum(_ x: Buffer, from: Shape, to target: Shape) -> Buffer
+
+  func mean(_ x: Buffer, from: Shape, to target: Shape) -> Buffer
 
   /// Returns the `count` elements of x at the indices, which refer to the middle axis of outer x size x inner elements.
   func gather(_ x: Buffer, at indices: any DeviceMemory, in axis: IndexedAxis, count: Int) -> Buffer
@@ -41,13 +64,12 @@ package protocol Device: AnyObject, Sendable {
   /// axes with a stride of 0.
   func add(_ values: Buffer, to x: Buffer, _ view: StridedView) -> Buffer
 
+  /// Returns the same as `add` with `count` zeros.
+  func scatter(_ values: Buffer, _ view: StridedView, count: Int) -> Buffer
+
   func softmax(_ x: Buffer, rowLength: Int) -> Buffer
 
   func softmaxGradient(_ cotangent: Buffer, output: Buffer, rowLength: Int) -> Buffer
-
-  func standardize(_ x: Buffer, rowLength: Int, epsilon: Float) -> Buffer
-
-  func standardizeGradient(_ cotangent: Buffer, x: Buffer, rowLength: Int, epsilon: Float) -> Buffer
 
   /// Returns x * scale + offset, with one scale and one offset per channel.
   func channelAffine(_ x: Buffer, scale: Buffer, offset: Buffer) -> Buffer
@@ -59,17 +81,6 @@ package protocol Device: AnyObject, Sendable {
     _ cotangent: Buffer, x: Buffer, scale: Buffer?, channels: Int
   ) -> (x: Buffer?, scale: Buffer, offset: Buffer)
 
-  /// Applies batch normalization: (x - mean) / sqrt(variance + epsilon) * scale + shift, per channel.
-  func normalize(
-    _ x: Buffer, mean: Buffer, variance: Buffer, scale: Buffer, shift: Buffer, epsilon: Float
-  ) -> Buffer
-
-  /// Returns the gradients of `normalize` with respect to x, scale and shift, given that the mean and the variance were
-  /// computed from x.
-  func normalizationGradient(
-    _ cotangent: Buffer, x: Buffer, mean: Buffer, variance: Buffer, scale: Buffer, epsilon: Float
-  ) -> (x: Buffer, scale: Buffer, shift: Buffer)
-
   /// Returns the mean and the variance of each channel over all pixels.
   func channelMoments(_ x: Buffer, channels: Int) -> (mean: Buffer, variance: Buffer)
 
@@ -77,9 +88,13 @@ package protocol Device: AnyObject, Sendable {
   /// the whole image in reading order, not those of the window.
   func maximum(_ input: Buffer, _ shape: PoolingShape) -> (values: Buffer, indices: any DeviceMemory)
 
+  /// Returns zeros to which each value is added at the index of its window's maximum.
+  func maximumGradient(_ values: Buffer, at indices: any DeviceMemory, _ shape: PoolingShape) -> Buffer
+
+  /// - Parameter bias: added to each row of a single product.
   func matrixProduct(
     _ a: Buffer, isTransposed aTransposed: Bool, _ b: Buffer, isTransposed bTransposed: Bool, batch: Int, rows: Int,
-    columns: Int, inner: Int
+    columns: Int, inner: Int, bias: Buffer?
   ) -> Buffer
 
   /// Returns the convolution of the input, plus a bias per output channel unless it is `nil`.
@@ -93,6 +108,9 @@ package protocol Device: AnyObject, Sendable {
 
   /// See `AdamStep.update`.
   func apply(_ step: AdamStep, to all: inout [AdamStep.Operands])
+
+  /// See `SGDStep.update`.
+  func apply(_ step: SGDStep, to all: inout [SGDStep.Operands])
 }
 
 /// Elements in the memory of a device.
@@ -102,13 +120,16 @@ package protocol DeviceMemory: AnyObject, Sendable {
   /// Whether the elements are defined, which they may not be after an error of the device.
   var isValid: Bool { get }
 
+  var format: FloatFormat { get }
+
   /// Waits until the device has computed the elements, and copies them to `target`, which must have exactly their size.
+  /// Numbers arrive as Float32.
   func copy(to target: UnsafeMutableRawBufferPointer)
 }
 
 /// An element-wise function of one operand. `ElementWise` documents the less obvious ones.
 package enum UnaryFunction: Sendable {
-  case exponential, logarithm, sigmoid, inverseSquareRoot, relu, gelu, errorFunction
+  case exponential, logarithm, sigmoid, inverseSquareRoot, relu, gelu, errorFunction, absolute
   case power(Float)
   case affine(scale: Float, offset: Float)
   case clip(Float, Float)
@@ -124,9 +145,46 @@ package enum BinaryFunction: Sendable {
 
   /// The first operand times the derivative of GELU at the second operand.
   case geluGradient
+}
 
-  /// The first operand times the decay, plus the second one times 1 - decay.
-  case movingAverage(decay: Float)
+/// A function that the CPU composes of several kernels, and for which a device has one operator, and one for all
+/// gradients.
+package enum FusedFunction: Sendable {
+  case silu
+
+  case logSoftmax(rowLength: Int)
+
+  /// Standardizes the rows of the first operand. A scale and a shift per channel may follow.
+  case layerNormalization(rowLength: Int, epsilon: Float)
+
+  /// (x - mean) / sqrt(variance + epsilon) * scale + shift, per channel, of the operands x, scale, shift, mean and
+  /// variance. The last two have no gradient.
+  case normalization(epsilon: Float)
+
+  /// The same with the statistics of x. The last two operands are running statistics, which are **overwritten** with
+  /// their next values. `momentum` is the weight of the old ones.
+  case batchNormalization(epsilon: Float, momentum: Float)
+
+  /// softmax(scale x query x transposed key) x value. Each operand is batch x heads x tokens x `width`.
+  case attention(batch: Int, heads: Int, width: Int, scale: Float)
+}
+
+package struct FusedResult {
+  /// Returns the gradients with respect to the first operands, or at least those that are needed.
+  package typealias Pullback = (_ cotangent: Buffer, _ needsGradient: [Bool]) -> [Buffer?]
+
+  package let values: Buffer
+
+  /// Of `batchNormalization`: the mean of x, and 1 / sqrt(variance + epsilon).
+  package let statistics: [Buffer]
+
+  package let pullback: Pullback
+
+  package init(_ values: Buffer, statistics: [Buffer] = [], pullback: @escaping Pullback) {
+    self.values = values
+    self.statistics = statistics
+    self.pullback = pullback
+  }
 }
 
 /// The middle axis of a buffer with outer x size x inner elements.
@@ -181,52 +239,4 @@ package enum ElementIndices: Sendable {
       }
     }
   }
-}
-
-/// The device on which new tensors are stored.
-package enum DefaultDevice {
-  /// The default device of the current task; `nil` for the CPU.
-  @TaskLocal package static var current: (any Device)?
-}
-
-extension Device {
-  /// Calls `body` with this device as the default: new tensors are stored on it, and operations on them run on it.
-  package func run<Result>(_ body: () throws -> Result) rethrows -> Result {
-    try DefaultDevice.$current.withValue(self, operation: body)
-  }
-}
-
-/// Calls `body` without a default device, so that new tensors are in main memory.
-package func onCPU<Result>(_ body: () throws -> Result) rethrows -> Result {
-  try DefaultDevice.$current.withValue(nil, operation: body)
-}
-
-/// Returns a value that may be kept, or throws the error of the device, after which the value would be undefined.
-package func checkingDevice<Value>(_ compute: () throws -> Value) throws -> Value {
-  let value = try compute()
-  try DefaultDevice.current?.throwPendingError()
-  return value
-}
-
-extension Buffer {
-  /// The device that holds the elements; `nil` if they are in main memory.
-  package var device: (any Device)? { deviceMemory?.device }
-
-  /// This buffer, or its copy in the memory of the default device.
-  package var onDefaultDevice: Buffer {
-    guard deviceMemory == nil, let device = DefaultDevice.current else { return self }
-    return withExtendedLifetime(self) { device.buffer(copying: UnsafeBufferPointer(start: pointer, count: count)) }
-  }
-
-  /// The same as `onDefaultDevice`, but the copy is kept as long as this buffer, as the weights of a model should be.
-  package var keptOnDefaultDevice: Buffer {
-    guard deviceMemory == nil, let device = DefaultDevice.current else { return self }
-    return cached(.copy(on: ObjectIdentifier(device))) { onDefaultDevice }
-  }
-}
-
-/// Returns the device that holds either operand, or `nil` if both are in main memory. If only one is on the device, the
-/// device's methods copy the other one.
-@inline(__always) func commonDevice(_ a: Buffer, _ b: Buffer) -> (any Device)? {
-  a.device ?? b.device
 }

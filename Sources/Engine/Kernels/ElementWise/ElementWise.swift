@@ -38,14 +38,24 @@ package enum ElementWise {
     map(.relu, x) { $0.replacing(with: 0, where: $0 .< 0) }
   }
 
+  package static func abs(_ x: Buffer) -> Buffer {
+    map(.absolute, x) { $0.replacing(with: 0 - $0, where: $0 .<= 0) }
+  }
+
   /// Returns x if `gate` is positive, otherwise 0.
   package static func select(_ x: Buffer, wherePositive gate: Buffer) -> Buffer {
     zip(.selectWherePositive, x, gate) { Lanes.zero.replacing(with: $0, where: $1 .> 0) }
   }
 
-  /// Returns average * decay + x * (1 - decay).
-  package static func movingAverage(_ average: Buffer, adding x: Buffer, decay: Float) -> Buffer {
-    zip(.movingAverage(decay: decay), average, x) { $0 * decay + $1 * (1 - decay) }
+  /// Returns average * decay + x * (1 - decay) for each pair of buffers. A device computes all of them at once.
+  package static func movingAverages(_ averages: [Buffer], adding values: [Buffer], decay: Float) -> [Buffer] {
+    guard (averages + values).device != nil else {
+      return Swift.zip(averages, values).map { zip($0, $1) { $0 * decay + $1 * (1 - decay) } }
+    }
+    // This step adds (1 - decay) (x - average).
+    var all = Swift.zip(averages, values).map { SGDStep.Operands(parameter: $0, gradient: $1, velocity: nil) }
+    SGDStep(learningRate: Double(decay) - 1, momentum: 0, weightDecay: -1).update(&all)
+    return all.map(\.parameter)
   }
 
   /// Returns 1 if low < x < high, otherwise 0.
@@ -112,6 +122,10 @@ package enum ElementWise {
   ) -> Buffer {
     precondition(a.count == b.count, "element-wise operands must have the same number of elements")
     if let device = commonDevice(a, b) { return device.apply(function, to: a, b) }
+    return zip(a, b, formula)
+  }
+
+  @inline(__always) private static func zip(_ a: Buffer, _ b: Buffer, _ formula: (Lanes, Lanes) -> Lanes) -> Buffer {
     let result = Buffer(uninitialized: a.count)
     visit(a.count) { index, access in
       let value = formula(access.load(a.pointer + index), access.load(b.pointer + index))

@@ -51,7 +51,7 @@ package enum Indexing {
   /// Joins matrices side by side: each row of the result consists of the corresponding rows of all buffers.
   /// - Parameter rowLengths: the length of a row in each buffer.
   package static func concatenate(_ buffers: [Buffer], rowLengths: [Int]) -> Buffer {
-    if let device = buffers.lazy.compactMap(\.device).first {
+    if let device = buffers.device {
       return device.concatenate(buffers, rowLengths: rowLengths)
     }
     let resultLength = rowLengths.reduce(0, +)

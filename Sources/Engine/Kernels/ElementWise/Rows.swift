@@ -38,7 +38,9 @@ package enum Rows {
 
   /// Returns (x - mean) / sqrt(variance + epsilon) for each row.
   package static func standardize(_ x: Buffer, rowLength: Int, epsilon: Float) -> Buffer {
-    if let device = x.device { return device.standardize(x, rowLength: rowLength, epsilon: epsilon) }
+    if let result = x.device?.apply(.layerNormalization(rowLength: rowLength, epsilon: epsilon), to: [x]) {
+      return result.values
+    }
     let result = Buffer(uninitialized: x.count)
     forEachRow(x.count, rowLength) { start in
       let from = x.pointer + start
@@ -59,9 +61,10 @@ package enum Rows {
   package static func standardizeGradient(
     _ cotangent: consuming Buffer, output: Buffer, x: Buffer, rowLength: Int, epsilon: Float
   ) -> Buffer {
-    if let device = commonDevice(cotangent, x) {
-      return device.standardizeGradient(cotangent, x: x, rowLength: rowLength, epsilon: epsilon)
-    }
+    // A device computes the statistics again, as the CPU does.
+    let forward = commonDevice(cotangent, x)?.apply(
+      .layerNormalization(rowLength: rowLength, epsilon: epsilon), to: [x])
+    if let gradient = forward?.pullback(cotangent, [true])[0] { return gradient }
     let result = Buffer.reusing(&cotangent)
     let gradient = cotangent.pointer
     forEachRow(output.count, rowLength) { start in

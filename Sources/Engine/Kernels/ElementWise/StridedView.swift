@@ -45,6 +45,25 @@ package struct StridedView: Hashable, Sendable {
     return StridedView(offset: offset, sizes: target, strides: strides)
   }
 
+  /// Returns the view that selects in one step what this view selects from the elements of `other`; `nil` if an axis of
+  /// this view crosses the end of an axis of the other one.
+  package func composed(with other: StridedView) -> StridedView? {
+    let (otherSizes, otherStrides) = other.simplified
+    let distances = Shape(otherSizes).strides
+    guard other.count > 0 else { return nil }
+    var lastIndices = zip(distances, otherSizes).map { offset / $0 % $1 }
+    let start = zip(lastIndices, otherStrides).reduce(other.offset) { $0 + $1.0 * $1.1 }
+    var composed = [Int](repeating: 0, count: sizes.count)
+    for axis in sizes.indices where sizes[axis] > 1 && strides[axis] > 0 {
+      guard let along = distances.firstIndex(where: { $0 <= strides[axis] }) else { return nil }
+      let (step, remainder) = strides[axis].quotientAndRemainder(dividingBy: distances[along])
+      lastIndices[along] += (sizes[axis] - 1) * step
+      guard remainder == 0, lastIndices[along] < otherSizes[along] else { return nil }
+      composed[axis] = step * otherStrides[along]
+    }
+    return StridedView(offset: start, sizes: sizes, strides: composed)
+  }
+
   package var count: Int { sizes.reduce(1, *) }
 
   /// The minimum number of elements of a buffer that contains the view.

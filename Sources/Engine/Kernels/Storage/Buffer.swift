@@ -2,7 +2,7 @@ import Foundation
 import Microkernels
 import Synchronization
 
-/// Contiguous Float32 elements, stored either in main memory from `BufferPool` or in the memory of a device.
+/// Contiguous Float32 elements in main memory from `BufferPool`, or elements in the memory of a device.
 ///
 /// The class is `@unchecked Sendable` because shared buffers are immutable: after the kernel that allocated a buffer
 /// has returned, only a kernel that holds the only reference may overwrite it (`reusing`). A lock protects `cache`.
@@ -92,7 +92,8 @@ package final class Buffer: @unchecked Sendable {
   }
 
   package var isFinite: Bool {
-    withBytes { bytes in
+    guard deviceMemory == nil else { return [self].areFinite }
+    return withBytes { bytes in
       // Infinity and NaN have all bits of the exponent set. The loop has no early exit, so that it is vectorized.
       let exponentBits: UInt32 = 0x7F80_0000
       return bytes.bindMemory(to: Float.self).reduce(0) { max($0, $1.bitPattern & exponentBits) } != exponentBits
@@ -107,6 +108,10 @@ extension Buffer {
     let computed = compute()
     if computed.deviceMemory?.isValid != false { cache.withLock { $0[key] = computed } }
     return computed
+  }
+
+  func isCached(_ key: CacheKey) -> Bool {
+    cache.withLock { $0[key] != nil }
   }
 
   /// Returns a buffer for a result of the operand's size. If the operand is not shared, its own memory is reused, which
@@ -132,6 +137,9 @@ enum CacheKey: Hashable {
 
   /// The same elements on a device.
   case copy(on: ObjectIdentifier)
+
+  /// The elements of a device's buffer as bfloat16 instead of Float32, or the reverse.
+  case converted
 }
 
 /// The memory of released buffers, kept for new ones, so that training steps after the first allocate nothing from the

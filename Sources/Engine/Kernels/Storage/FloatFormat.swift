@@ -1,5 +1,5 @@
-/// A format of floating-point numbers in files, which are little-endian.
-package enum FloatFormat {
+/// A format of floating-point numbers on a device or in files, which are little-endian.
+package enum FloatFormat: Sendable {
   case float64, float32, float16
 
   /// The format that consists of the upper 16 bits of a Float32.

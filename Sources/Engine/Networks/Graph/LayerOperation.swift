@@ -111,7 +111,12 @@ package struct TrainingMode: Sendable {
   /// Whether batch normalization uses its running statistics and does not update them.
   package let freezesBatchNorm: Bool
 
-  package init(seed: UInt64, freezesBatchNorm: Bool = false) {
+  /// Whether a device computes the convolutions and matrix products before the head in bfloat16 (Micikevicius et al.,
+  /// 2018; Kalamkar et al., 2019). The outputs of the pass and the gradients of the weights are still Float32.
+  package let usesMixedPrecision: Bool
+
+  package init(seed: UInt64, freezesBatchNorm: Bool = false, usesMixedPrecision: Bool = false) {
+    self.usesMixedPrecision = usesMixedPrecision
     self.seed = seed
     self.freezesBatchNorm = freezesBatchNorm
   }
@@ -134,8 +139,9 @@ package final class ForwardContext {
     self.training = training
   }
 
-  func record(batchStatistics: [Tensor], runningStatistics: [(name: String, value: Tensor)]) {
+  /// - Parameter runningStatistics: the mean and the variance.
+  func record(batchStatistics: [Tensor], runningStatistics: [Tensor]) {
     self.batchStatistics += batchStatistics
-    self.runningStatistics += runningStatistics.map { ("\(layerName)/\($0.name)", $0.value.detached) }
+    self.runningStatistics += zip(["mean", "variance"], runningStatistics).map { ("\(layerName)/\($0)", $1.detached) }
   }
 }

@@ -82,7 +82,7 @@ package struct Activation: LayerOperation {
     case .relu: Autodiff.relu(x)
     case .clip(let low, let high): clip(x, from: low, to: high)
     case .sigmoid: sigmoid(x)
-    case .silu: x * sigmoid(x)
+    case .silu: fused(.silu, inputs) { $0[0] * sigmoid($0[0]) }
     case .hardSwish: x * clip(x * (1 / 6) + 0.5, from: 0, to: 1)
     case .hardSigmoid(let alpha, let beta): clip(x * alpha + beta, from: 0, to: 1)
     case .gelu: gelu(x)

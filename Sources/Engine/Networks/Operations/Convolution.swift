@@ -40,8 +40,7 @@ package struct Convolution: ImageOperation {
   }
 
   package func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
-    let sums = convolution(inputs[0], parameters[0], window: window, groups: groups)
-    return hasBias ? sums.addingBias(parameters[1]) : sums
+    convolution(inputs[0], parameters[0], bias: hasBias ? parameters[1] : nil, window: window, groups: groups)
   }
 
   package func multiplyAccumulates(for inputs: [Shape]) -> Int {

@@ -45,25 +45,13 @@ package struct BatchNormalization: LayerOperation {
   /// Returns a factor and an offset per channel. The gradient of a loss flows through the batch's statistics.
   func affine(_ x: Tensor, _ parameters: [Tensor], _ context: ForwardContext) -> (factor: Tensor, offset: Tensor) {
     guard usesBatchStatistics(parameters, context) else { return affine(from: parameters) }
-    let (mean, variance) = batchStatistics(of: x, parameters, context)
-    return affine(from: [parameters[0], parameters[1], mean, variance])
-  }
-
-  /// Returns the statistics of a batch, and updates the running statistics.
-  func batchStatistics(
-    of x: Tensor, _ parameters: [Tensor], _ context: ForwardContext
-  ) -> (mean: Tensor, variance: Tensor) {
     let (mean, variance) = x.channelMoments
     // The running variance is unbiased (Bessel's correction), as in PyTorch.
     let count = Float(x.shape.count / mean.shape.count)
     let unbiased = variance.detached * (count / max(1, count - 1))
-    context.record(
-      batchStatistics: [mean, variance],
-      runningStatistics: [
-        ("mean", parameters[2].movingAverage(adding: mean, decay: momentum)),
-        ("variance", parameters[3].movingAverage(adding: unbiased, decay: momentum)),
-      ])
-    return (mean, variance)
+    let running = Array(parameters[2...]).movingAverages(adding: [mean, unbiased], decay: momentum)
+    context.record(batchStatistics: [mean, variance], runningStatistics: running)
+    return affine(from: [parameters[0], parameters[1], mean, variance])
   }
 
   /// - Parameter parameters: scale, shift, mean and variance.
@@ -155,7 +143,9 @@ package struct LayerNormalization: LayerOperation {
   }
 
   package func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
-    inputs[0].standardizedRows(epsilon: epsilon).channelAffine(scale: parameters[0], offset: parameters[1])
+    fused(.layerNormalization(rowLength: parameters[0].shape.count, epsilon: epsilon), inputs + parameters) {
+      $0[0].standardizedRows(epsilon: epsilon).channelAffine(scale: $0[1], offset: $0[2])
+    }
   }
 
   package var summary: String { "layer normalization" }

@@ -5,8 +5,7 @@ import Kernels
 extension TorchDevice {
   /// Images (batch, rows, columns, channels) as PyTorch describes them: batch x channels x rows x columns.
   func images(_ x: Buffer, _ sizes: [Int]) -> TorchTensor {
-    let x = tensor(of: x)
-    return permuted(x.sizes == sizes ? x : view(contiguous(x), sizes), [0, 3, 1, 2])
+    permuted(reshaped(tensor(of: x), sizes), [0, 3, 1, 2])
   }
 
   /// Images that an operator returned (batch, channels, rows and columns), in heatsweep's order.
@@ -21,21 +20,32 @@ extension TorchDevice {
   package func maximum(_ input: Buffer, _ shape: PoolingShape) -> (values: Buffer, indices: any DeviceMemory) {
     let window = shape.window
     var image = images(input, [shape.batch, shape.height, shape.width, shape.channels])
-    var padding = window.symmetricPadding
-    // PyTorch does not accept more padding than half the window.
-    let isPaddedFirst = padding.map { $0[0] > window.rows.size / 2 || $0[1] > window.columns.size / 2 } ?? true
-    if isPaddedFirst {
-      image = padded(image, window, with: -.infinity)
-      padding = [0, 0]
-    }
+    let padding = window.poolingPadding
+    if padding == nil { image = padded(image, window, with: -.infinity) }
     let results = call(
       "aten::max_pool2d_with_indices", .tensor(image), .integers([window.rows.size, window.columns.size]),
       .integers([window.rows.stride, window.columns.stride]), .integers(padding ?? [0, 0]),
       .integers([window.rows.dilation, window.columns.dilation]), .bool(false), results: 2)
     let sizes = [shape.batch, shape.channels, shape.outputHeight, shape.outputWidth]
-    var indices = contiguous(permuted(tensor(results[1], sizes, .int64), [0, 2, 3, 1]))
-    if isPaddedFirst { indices = withoutPadding(indices, window, height: shape.height, width: shape.width) }
+    var indices = contiguous(permuted(tensor(results[1], sizes), [0, 2, 3, 1]))
+    if padding == nil { indices = withoutPadding(indices, window, height: shape.height, width: shape.width) }
     return (buffer(images(results[0], sizes)), indices)
+  }
+
+  package func maximumGradient(_ values: Buffer, at indices: any DeviceMemory, _ shape: PoolingShape) -> Buffer {
+    let window = shape.window
+    guard let padding = window.poolingPadding else { return scatterAdd(values, at: indices, in: shape.pixels) }
+    let sizes = [shape.batch, shape.outputHeight, shape.outputWidth, shape.channels]
+    // PyTorch reads only the sizes and strides of the input.
+    let input = images(
+      buffer(empty([shape.inputCount], ElementType(values.format))),
+      [shape.batch, shape.height, shape.width, shape.channels])
+    let result = call(
+      "aten::max_pool2d_with_indices_backward", .tensor(images(values, sizes)), .tensor(input),
+      .integers([window.rows.size, window.columns.size]), .integers([window.rows.stride, window.columns.stride]),
+      .integers(padding), .integers([window.rows.dilation, window.columns.dilation]), .bool(false),
+      .tensor(images(buffer(tensor(of: indices)), sizes)), results: 1)
+    return buffer(images(result[0], input.sizes))
   }
 
   /// Converts indices of pixels of a padded image to indices of the same pixels without padding.
@@ -48,8 +58,7 @@ extension TorchDevice {
           + min(max(column - columns.paddingBefore, 0), width - 1)
       }
     }
-    let result = call("aten::take", .tensor(tensor(of: self.indices(copying: table))), .tensor(indices), results: 1)
-    return TorchTensor(result[0], on: self, sizes: indices.sizes, .int64)
+    return call("aten::take", .tensor(tensor(of: self.indices(copying: table))), .tensor(indices), sizes: indices.sizes)
   }
 
   /// Images (batch x channels x rows x columns) with the padding of a window, so that the window itself needs none.
@@ -68,26 +77,37 @@ extension TorchDevice {
 
   package func matrixProduct(
     _ a: Buffer, isTransposed aTransposed: Bool, _ b: Buffer, isTransposed bTransposed: Bool, batch: Int, rows: Int,
-    columns: Int, inner: Int
+    columns: Int, inner: Int, bias: Buffer?
   ) -> Buffer {
     func matrices(_ x: Buffer, _ rows: Int, _ columns: Int, isTransposed: Bool) -> TorchTensor {
-      let elements = contiguous(tensor(of: x))
-      if batch == 1 { return view(elements, [rows, columns], strides: isTransposed ? [1, rows] : nil) }
-      return view(elements, [batch, rows, columns], strides: isTransposed ? [rows * columns, 1, rows] : nil)
+      let sizes = (batch == 1 ? [] : [batch]) + [rows, columns]
+      let strides = (batch == 1 ? [] : [rows * columns]) + (isTransposed ? [1, rows] : [columns, 1])
+      return elements(of: StridedView(sizes: sizes, strides: strides), in: tensor(of: x))
     }
 
-    let result = call(
-      batch == 1 ? "aten::mm" : "aten::bmm", .tensor(matrices(a, rows, inner, isTransposed: aTransposed)),
-      .tensor(matrices(b, inner, columns, isTransposed: bTransposed)), results: 1)
-    return buffer(tensor(result[0], batch == 1 ? [rows, columns] : [batch, rows, columns]))
+    let left = matrices(a, rows, inner, isTransposed: aTransposed)
+    if let bias {
+      let operands = promoted(
+        left, matrices(b, columns, inner, isTransposed: !bTransposed), reshaped(tensor(of: bias), [columns]))
+      return buffer(
+        call(
+          "aten::linear", .tensor(operands[0]), .tensor(operands[1]), .some(.tensor(operands[2])),
+          sizes: [rows, columns]))
+    }
+    let operands = promoted(left, matrices(b, inner, columns, isTransposed: bTransposed))
+    return buffer(
+      call(
+        batch == 1 ? "aten::mm" : "aten::bmm", .tensor(operands[0]), .tensor(operands[1]),
+        sizes: batch == 1 ? [rows, columns] : [batch, rows, columns]))
   }
 
   package func convolution(_ input: Buffer, weights: Buffer, bias: Buffer?, shape: ConvolutionShape) -> Buffer {
+    let operands = promoted(convolutionInput(input, shape), convolutionWeights(weights, shape))
+    let bias = bias.map { contiguous(reshaped(converted(tensor(of: $0), to: operands[0].elementType), [$0.count])) }
     let result = call(
-      "aten::convolution", .tensor(convolutionInput(input, shape)), .tensor(convolutionWeights(weights, shape)),
-      bias.map(perChannel) ?? .none, .integers(shape.strides),
-      .integers(shape.window.symmetricPadding ?? [0, 0]), .integers(shape.dilations), .bool(false), .integers([0, 0]),
-      .integer(shape.groups), results: 1)
+      "aten::convolution", .tensor(operands[0]), .tensor(operands[1]), bias.map { .some(.tensor($0)) } ?? .none,
+      .integers(shape.strides), .integers(shape.window.symmetricPadding ?? [0, 0]), .integers(shape.dilations),
+      .bool(false), .integers([0, 0]), .integer(shape.groups), results: 1)
     return buffer(images(result[0], [shape.batch, shape.outputChannels, shape.outputHeight, shape.outputWidth]))
   }
 
@@ -95,11 +115,14 @@ extension TorchDevice {
     input: Buffer?, weights: Buffer?, cotangent: Buffer, shape: ConvolutionShape
   ) -> (input: Buffer?, weights: Buffer?) {
     // PyTorch reads only the sizes and strides of an operand that the requested gradient does not depend on.
-    let x = convolutionInput(input ?? buffer(empty([shape.inputCount])), shape)
-    let kernel = weights.map { convolutionWeights($0, shape) } ?? permuted(empty(shape.weightSizes), [0, 3, 1, 2])
+    let type = ElementType(cotangent.format)
+    let x = convolutionInput(input ?? buffer(empty([shape.inputCount], type)), shape)
+    let kernel =
+      weights.map { convolutionWeights($0, shape) } ?? permuted(empty(shape.weightSizes, type), [0, 3, 1, 2])
     let cotangent = images(cotangent, [shape.batch, shape.outputHeight, shape.outputWidth, shape.outputChannels])
+    let operands = promoted(cotangent, x, kernel).map(Argument.tensor)
     let results = call(
-      "aten::convolution_backward", .tensor(cotangent), .tensor(x), .tensor(kernel), .none, .integers(shape.strides),
+      "aten::convolution_backward", operands[0], operands[1], operands[2], .none, .integers(shape.strides),
       .integers(shape.window.symmetricPadding ?? [0, 0]), .integers(shape.dilations), .bool(false),
       .integers([0, 0]), .integer(shape.groups), .bools([weights != nil, input != nil, false]), results: 3)
     delete(results[2])
@@ -136,53 +159,10 @@ extension TorchDevice {
     let sizes = [window.rows.size, window.columns.size, shape.inputChannels / shape.groups, shape.outputChannels]
     if original.sizes == sizes, !original.isContiguous { return permuted(original, [3, 2, 0, 1]) }
     return original.cachedWeights.withLock { cached in
-      let copy = cached ?? contiguous(permuted(view(contiguous(original), sizes), [3, 0, 1, 2]))
+      let copy = cached ?? contiguous(permuted(reshaped(original, sizes), [3, 0, 1, 2]))
       if copy.handle != nil { cached = copy }
       return permuted(copy, [0, 3, 1, 2])
     }
-  }
-
-  package func apply(_ step: AdamStep, to all: inout [AdamStep.Operands]) {
-    // The operator needs the same order in memory for all four tensors. PyTorch chose the gradient's order, so the
-    // others follow it.
-    let gradients = all.map { tensor(of: $0.gradient) }.map { $0.isDense ? $0 : contiguous($0) }
-    let parameters = zip(all, gradients).map { laidOut($0.parameter, like: $1) }
-    let firstMoments = gradients.indices.map { unshared(&all[$0].firstMoment, like: gradients[$0]) }
-    let secondMoments = gradients.indices.map { unshared(&all[$0].secondMoment, like: gradients[$0]) }
-    let updated = gradients.map { empty($0.sizes, strides: $0.strides) }
-    let numbers = [TorchTensor](repeating: constant(Float(step.number)), count: all.count)
-    let hasSucceeded =
-      callInPlace("aten::_foreach_copy_", .tensors(updated), .tensors(parameters), .bool(false))
-      && callInPlace(
-        "aten::_fused_adamw_", .tensors(updated), .tensors(gradients), .tensors(firstMoments), .tensors(secondMoments),
-        .tensors([]), .tensors(numbers), .double(step.learningRate), .double(Double(step.beta1)),
-        .double(Double(step.beta2)), .double(step.weightDecay), .double(Double(step.epsilon)), .bool(false),
-        .bool(false), .none, .none)
-
-    // The old values must not pass for the results of the step.
-    func result(_ tensor: TorchTensor) -> Buffer {
-      buffer(hasSucceeded ? tensor : tensor.invalidated)
-    }
-
-    for index in all.indices {
-      all[index].parameter = result(updated[index])
-      all[index].firstMoment = result(firstMoments[index])
-      all[index].secondMoment = result(secondMoments[index])
-    }
-  }
-
-  /// Returns the elements of a buffer with the sizes and strides of another tensor.
-  private func laidOut(_ buffer: Buffer, like other: TorchTensor) -> TorchTensor {
-    let x = tensor(of: buffer)
-    let shaped = x.sizes == other.sizes ? x : view(contiguous(x), other.sizes)
-    return shaped.strides == other.strides ? shaped : copy(shaped, strides: other.strides)
-  }
-
-  /// Returns the same as `laidOut`, in memory that may be overwritten.
-  private func unshared(_ buffer: inout Buffer, like other: TorchTensor) -> TorchTensor {
-    let isShared = !isKnownUniquelyReferenced(&buffer)
-    let x = laidOut(buffer, like: other)
-    return isShared ? copy(x, strides: other.strides) : x
   }
 }
 
@@ -191,6 +171,11 @@ extension Window {
   fileprivate var symmetricPadding: [Int]? {
     guard rows.paddingBefore == rows.paddingAfter, columns.paddingBefore == columns.paddingAfter else { return nil }
     return [rows.paddingBefore, columns.paddingBefore]
+  }
+
+  /// The same for pooling, where PyTorch does not accept more padding than half the window.
+  fileprivate var poolingPadding: [Int]? {
+    symmetricPadding.flatMap { $0[0] > rows.size / 2 || $0[1] > columns.size / 2 ? nil : $0 }
   }
 }
 
@@ -202,18 +187,5 @@ extension ConvolutionShape {
   /// The sizes of weights in PyTorch's preferred order.
   fileprivate var weightSizes: [Int] {
     [outputChannels, window.rows.size, window.columns.size, inputChannels / groups]
-  }
-}
-
-extension TorchTensor {
-  /// Whether each element has its own address in memory, without gaps between them.
-  fileprivate var isDense: Bool {
-    let axes = sizes.indices.filter { sizes[$0] > 1 }.sorted { strides[$0] < strides[$1] }
-    var expected = 1
-    for axis in axes {
-      guard strides[axis] == expected else { return false }
-      expected *= sizes[axis]
-    }
-    return true
   }
 }
