@@ -1,7 +1,9 @@
+import Autodiff
 import Foundation
 import Images
 import Kernels
 import Mitigations
+import Models
 import Networks
 import PyTorch
 import Studies
@@ -210,15 +212,21 @@ struct DeviceTrainingTests {
   }
 
   /// While a GPU computes a step, the CPU prepares the next ones. So it must not wait for the GPU, except to read the
-  /// losses of ten steps. Copied to the GPU are the images, their classes and their masks, also as the
-  /// classes' one-hot vectors for the squared error. The limits of operators are 10 % above the numbers of v0.3.0.
-  @Test(.needsSimulatedGPU, arguments: [(false, 2, 130), (true, 4, 225)])
-  func `training steps do not wait for a GPU`(hasHeatmap: Bool, maxUploads: Int, maxOperators: Int) throws {
+  /// losses of ten steps. Copied to the GPU are the images, their classes and their masks, also as the classes' one-hot
+  /// vectors for the squared error. The limits of operators, with clipping and an average, leave a tenth of room.
+  @Test(.needsSimulatedGPU, arguments: [(false, 2, 88), (true, 4, 178)], [OptimizerKind.adam, .sgd])
+  func `training steps do not wait for a GPU`(
+    budget: (hasHeatmap: Bool, uploads: Int, operators: Int), optimizer: OptimizerKind
+  ) throws {
     let gpu = try SimulatedGPU()
     let directory = try TrialDirectory()
-    let arm = TrainingSamples.arm(hasHeatmap: hasHeatmap, epochs: 1, batch: 4)
+    var arm = TrainingSamples.arm(hasHeatmap: budget.hasHeatmap, epochs: 1, batch: 4)
+    arm.optimizer = optimizer
+    arm.maxGradientNorm = 0.1
+    arm.averageDecay = 0.9
     var trainer = TrialTrainer(
       trial: TrainingSamples.trial(arm), images: TrainingSamples.images, directory: directory.url)
+    trainer.usesMixedPrecision = true
     // Asked before each of the eight steps, and again later.
     var counts: [SimulatedGPU.Counts] = []
     trainer.delegate = TestDelegate(isCancelled: {
@@ -226,11 +234,80 @@ struct DeviceTrainingTests {
       return false
     })
     _ = try gpu.device.run { try trainer.run() }
+    let format = TrainingSamples.images.training.format
     // The first step creates constants and the state of the optimizer, and its loss is reported.
     for step in 2..<7 {
       let usage = counts[step + 1] - counts[step]
-      #expect(usage.downloads == 0 && usage.allocations == 0, "step \(step + 1)")
-      #expect(usage.uploads <= maxUploads && usage.operators <= maxOperators, "\(usage)")
+      #expect(usage.downloads == 0 && usage.allocations == 0 && usage.pageableUploads == 0, "step \(step + 1)")
+      #expect(usage.uploads <= budget.uploads && usage.operators <= budget.operators, "\(usage)")
+      #expect(usage.uploadedBytes < 4 * format.height * format.width + 2000, "a byte per pixel: \(usage)")
     }
+  }
+
+  /// Training in mixed precision changes the weights only by rounding, and not how they are evaluated.
+  @Test(.needsSimulatedGPU, arguments: arms) func `mixed precision gives the result of the CPU`(arm: Arm) throws {
+    let trial = trial(arm, isEvaluated: true)
+    let directory = try TrialDirectory()
+    var trainer = TrialTrainer(trial: trial, images: TrainingSamples.drawn(trial), directory: directory.url)
+    let gpu = try SimulatedGPU()
+    trainer.usesMixedPrecision = true
+    let mixed = try gpu.device.run(trainer.run)
+    let expected = try train(trial, in: try TrialDirectory(), on: gpu.device)
+    withExtendedLifetime(directory) {}
+    for (epoch, expected) in zip(mixed.epochs, expected.epochs) {
+      let difference = abs(epoch.trainingLoss - expected.trainingLoss) / expected.trainingLoss
+      #expect(difference > 0 && difference < 0.05)
+      #expect(abs(epoch.validationLoss - expected.validationLoss) < 0.05 * expected.validationLoss)
+    }
+    #expect(mixed.epochs.count == arm.epochs)
+  }
+
+  @Test(.needsSimulatedGPU, arguments: [(0, 20), (1 << 28, 20), (1 << 30, 40), (1 << 37, 320)])
+  func `batches of a validation grow with the memory, and are read once`(memorySize: Int, batchSize: Int) throws {
+    let gpu = try SimulatedGPU(memorySize: memorySize)
+    let network = TrainingSamples.trial().network
+    let images = TrainingSamples.images.training
+    let input = ModelInput(images.subset((0..<320).map { $0 % images.count }))
+    let evaluator = Evaluator(network: network, classificationLoss: CrossEntropy())
+    let expected = try evaluator.validate(network.initialParameters(seed: 1), input)
+    let parameters = gpu.device.run { network.initialParameters(seed: 1) }
+    let before = gpu.counts
+    let result = try gpu.device.run { try evaluator.validate(parameters, input) }
+    let usage = gpu.counts - before
+    #expect(usage.downloads == 1 && usage.uploads == 320 / batchSize, "\(usage)")
+    #expect(abs(result.loss - expected.loss) < 1e-5 && result.accuracy == expected.accuracy)
+  }
+
+  @Test(.needsSimulatedGPU, arguments: [(0, 1), (1e-4, 4)] as [(Float, Int)])
+  func `pixels travel as bytes only if that keeps them`(change: Float, bytesPerPixel: Int) throws {
+    let gpu = try SimulatedGPU()
+    let levels = Intensities.uint8(Array(0...255)).normalized(in: 0..<256)
+    let images = [levels, levels.dropLast() + [1 - change]]
+    let tensor = try gpu.device.run { try PendingTensor(stacking: 2, of: [256]) { images[$0] }.tensor() }
+    #expect(tensor.array == images[0] + images[1] && gpu.counts.uploadedBytes == 512 * bytesPerPixel)
+  }
+
+  /// The classes overlap, or are separable, which takes more iterations.
+  @Test(.needsSimulatedGPU, arguments: [(600, 20, 0.3), (90, 200, 1), (300, 40, 5)] as [(Int, Int, Float)])
+  func `linear probe on a GPU is that of the CPU, with few reads`(count: Int, width: Int, gap: Float) throws {
+    let gpu = try SimulatedGPU()
+    let classes = (0..<count).map { $0 % 3 }
+    let noise = TensorRecipe([count, width], seed: 3).values
+    // The features of a sample are correlated, as those of networks are.
+    let values = noise.indices.map {
+      noise[$0] + 2 * noise[$0 / width * width] + ($0 % width == classes[$0 / width] + 1 ? gap : 0)
+    }
+
+    func fit() -> (inputs: Tensor, regression: LogisticRegression) {
+      let inputs = Tensor([count, width], values)
+      return (
+        inputs, LogisticRegression(inputs: inputs, classes: classes, classWeights: [1, 2, 1], independentCount: 5000)
+      )
+    }
+
+    let fits = [fit(), try gpu.device.run { try checkingDevice(fit) }]
+    #expect(gpu.counts.downloads <= 10)
+    let probabilities = fits.map { softmax(matrixProduct($0, $1.kernel, bias: $1.bias)).array }
+    #expect(zip(probabilities[0], probabilities[1]).map { abs($0 - $1) }.max() ?? 1 < 3e-3)
   }
 }

@@ -8,7 +8,7 @@ import Testing
 
 /// Noisy scans with a disk that is larger in the ill. A white cross is in all ill training images, and in the test in
 /// all healthy ones.
-private struct CrossedScans {
+struct CrossedScans {
   private static let side = 42
 
   var countsPerClass = [("train", 40), ("test", 32)]

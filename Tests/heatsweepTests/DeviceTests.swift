@@ -1,3 +1,4 @@
+import Attribution
 import Foundation
 import Kernels
 import Networks
@@ -56,11 +57,17 @@ extension EndToEndTests {
         ["run", "tiny.yaml", "--output", "output", "--device", "gpu"] + options, environment: environment)
     }
 
-    /// Two workers share each GPU. One GPU stops working during their first trials, after three self-tests of 330
-    /// operators.
+    /// The number of operators with which heatsweep checks a GPU.
+    private func selfTestLength() throws -> Int {
+      let gpu = try SimulatedGPU()
+      try DeviceCheck.run(on: gpu.device)
+      return gpu.counts.operators
+    }
+
+    /// Two workers share each GPU. One GPU stops working during their first trials, after three self-tests.
     @Test(.needsSimulatedGPU) func `trials of a GPU that stops working resume on another one`() throws {
       let sandbox = try StudySandbox()
-      let run = try start(sandbox, on: [(0, 0), (0, 1530)], ["--workers-per-gpu", "2"])
+      let run = try start(sandbox, on: [(0, 0), (0, 3 * selfTestLength() + 400)], ["--workers-per-gpu", "2"])
       #expect(try run.waitForExit() == 0, "\(run.errors)")
       #expect(run.errors.contains("simulated GPU 1: PyTorch: CUDA error: unspecified launch failure"), "\(run.errors)")
       #expect(!run.errors.contains(" failed on "), "\(run.errors)")
@@ -69,8 +76,9 @@ extension EndToEndTests {
     }
 
     /// The GPUs pass the test in Python. They fail that of heatsweep, or during the first trial.
-    @Test(.needsSimulatedGPU, arguments: [50, 900], [false, true])
-    func `machine whose GPU does not work trains on all its cores, and says why`(operators: Int, isHost: Bool) throws {
+    @Test(.needsSimulatedGPU, arguments: [false, true], [false, true])
+    func `machine whose GPU does not work trains on all its cores, and says why`(passes: Bool, isHost: Bool) throws {
+      let operators = passes ? try 2 * selfTestLength() + 150 : 50
       let (sandbox, path) = try FakeHosts.sandbox(hosts: "")
       let devices = try SimulatedGPU.makeGPUs([(0, operators)], in: sandbox.root.appending(path: "devices"))
       let variables = devices.map { "\($0): \($1)" }.joined(separator: ", ")
@@ -129,7 +137,8 @@ extension EndToEndTests {
       throws
     {
       let sandbox = try StudySandbox()
-      let environment = try SimulatedGPU.makeGPUs([(0, 500)], in: sandbox.root.appending(path: "devices"))
+      let environment = try SimulatedGPU.makeGPUs(
+        [(0, selfTestLength() + 150)], in: sandbox.root.appending(path: "devices"))
       let endpoint = "ipc://\(sandbox.root.path)/socket"
       _ = try sandbox.start(["coordinator", "tiny.yaml", "--output", "output", "--bind", endpoint])
       let worker = try sandbox.start(["worker", "--connect", endpoint], environment: environment)
@@ -159,9 +168,29 @@ extension EndToEndTests {
       let state = try Data(contentsOf: sandbox.root.appending(path: "devices-gpu/nvidia0"))
       let operators = state.withUnsafeBytes { $0.loadUnaligned(fromByteOffset: 16, as: Int.self) }
       #expect(try predict("broken", on: [(0, operators - 5)]).errors.contains("launch failure; try --device cpu"))
-      #expect(try zip(numbers("gpu"), numbers("cpu")).map { abs($0 - $1) }.max() ?? 1 < 2e-3)
+      #expect(try zip(numbers("gpu"), numbers("cpu")).map { abs($0 - $1) }.max() ?? 1 < 1e-4)
       #expect(try numbers("small") == numbers("cpu"))
       #expect(throws: (any Error).self) { try numbers("broken") }
+    }
+
+    @Test(.needsSimulatedGPU, .enabled(if: hasPatchWeights, "downloading facebook/dinov2-small failed"))
+    func `study for the CPU does not look for the concepts that it ignores on a GPU`() throws {
+      let sandbox = try StudySandbox()
+      try sandbox.linkWeights()
+      try CrossedScans().write(to: sandbox.root.appending(path: "scans"))
+      let text = """
+        name: scans
+        device: cpu
+        trials_per_arm: 1
+        epochs: 1
+        arms: [{name: a, mitigation: {ignore: 1}}]
+        experiments: [{name: scans, data: {folder: scans, patients: none, size: [42, 42]}}]
+        """
+      try sandbox.write(text, to: "study.yaml")
+      let environment = try SimulatedGPU.makeGPUs([(0, 0)], in: sandbox.root.appending(path: "devices"))
+      let run = try sandbox.start(["run", "study.yaml", "--output", "output"], environment: environment)
+      #expect(try run.waitForExit(timeout: .seconds(600)) == 0 && sandbox.exists("concepts.json"), "\(run.errors)")
+      #expect(!run.errors.contains("simulated GPU"), "\(run.errors)")
     }
 
     /// A worker needs 40 MB.

@@ -69,6 +69,15 @@ package enum Intensities: Sendable {
       : .uint16(levels.vectorMap { UInt16(truncatingIfNeeded: $0) })
   }
 
+  /// Returns the 8-bit intensities of which `normalized` gives exactly these values; `nil` if there are none.
+  package static func bytes(exactly values: [Float]) -> [UInt8]? {
+    let levels = Intensities(normalized: values, bits: 8)
+    let isExact = levels.normalized(in: values.indices).withUnsafeBytes { rounded in
+      values.withUnsafeBytes { $0.isEmpty || memcmp($0.baseAddress!, rounded.baseAddress!, $0.count) == 0 }
+    }
+    return isExact ? levels.bytes(in: values.indices) : nil
+  }
+
   /// The mean of the channels of each pixel.
   package static func gray(_ values: [Float], channels: Int) -> [Float] {
     guard channels > 1 else { return values }

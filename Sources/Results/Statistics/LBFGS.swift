@@ -6,7 +6,7 @@ package enum LBFGS {
   /// A step, the change of the gradient along it, and their dot product.
   private typealias Update = (step: [Float], gradientChange: [Float], curvature: Float)
 
-  private static let historyLength = 10
+  package static let historyLength = 10
 
   /// Minimizes a function, and returns the best point that was found. Stops after `maxIterations`, or when the line
   /// search finds no step that lowers the value.

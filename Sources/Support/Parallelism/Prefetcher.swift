@@ -6,6 +6,9 @@ package struct Prefetcher: Sendable {
   /// The number of threads, each of which loads one batch ahead. With 0, the caller loads each batch when it is due.
   package let threads: Int
 
+  /// Whether the current thread loads a batch ahead.
+  @TaskLocal package static var isLoadingAhead = false
+
   package init(threads: Int) {
     self.threads = threads
   }
@@ -46,7 +49,7 @@ private final class Job<Value>: @unchecked Sendable {
 
   init(_ compute: @escaping () throws -> Value) {
     self.compute = compute
-    queue.async { _ = self.result }
+    queue.async { Prefetcher.$isLoadingAhead.withValue(true) { _ = self.result } }
   }
 
   func wait() throws -> Value {

@@ -19,7 +19,7 @@ extension ImageDataset {
     let features = try PatchFeatures(sets, format: .int16, cache: FeatureCache(directory: nil), report: report)
     let localizer = try LocalizerFit(features.network, sets: sets, maskFraction: 1, seed: 0, batch: features.batch)
       .localizer()
-    let objects = try ImageBatch.ranges(indices.count).flatMap {
+    let objects = try ImageBatch.ranges(indices.count, for: [localizer.network]).flatMap {
       try localizer.objects(in: features.batch(at: Array($0)), hasMasks: false)
     }
     return objects.map { found in

@@ -85,7 +85,7 @@ struct BackgroundSample {
     var random = RandomGenerator(seed: RandomGenerator.derive(seed, "background"))
     let chosen = random.permutation(of: images.count).prefix(Self.maxImageCount).sorted().map { images[$0] }
     var covariance = RunningCovariance()
-    for range in ImageBatch.ranges(chosen.count) {
+    for range in ImageBatch.ranges(chosen.count, size: ImageBatch.size(for: [network.network], needsGradients: true)) {
       if input.isCancelled() { throw CancellationError() }
       let values = try rows(Array(chosen[range]), &random)
       if !values.isEmpty { covariance.add(Tensor([values.count / width, width], values)) }

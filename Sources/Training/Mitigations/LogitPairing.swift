@@ -72,7 +72,7 @@ struct LogitPairing: Mitigation {
         .map { (image: image, copy: all.subset([image]).replacingImage(pixels: $0, mask: all.mask(of: image))) }
       }
       let stored = pairs.isEmpty ? nil : images.outputsOfEdited?(pairs.map(\.copy))
-      for range in ImageBatch.ranges(pairs.count) {
+      for range in ImageBatch.ranges(pairs.count, for: [network]) {
         let batches = [
           images.batch(pairs[range].map(\.image)), ImageBatch(pairs[range].map(\.copy), stored: stored?(range)),
         ]

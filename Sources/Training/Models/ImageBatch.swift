@@ -6,7 +6,7 @@ import Networks
 /// A few images, and what has been computed from them so far. All models that classify the batch share it, so that
 /// layers with the same weights, and equal steps, run once.
 package final class ImageBatch {
-  /// Needs no more memory than a training step.
+  /// The number of images on the CPU, which needs no more memory than a training step.
   package static let size = 16
 
   package let count: Int
@@ -36,9 +36,33 @@ package final class ImageBatch {
   }
 
   /// Divides `0..<count` into the ranges of batches.
-  package static func ranges(_ count: Int, size: Int = size) -> [Range<Int>] {
+  package static func ranges(_ count: Int, size: Int) -> [Range<Int>] {
     stride(from: 0, to: count, by: size).map { $0..<min(count, $0 + size) }
   }
+
+  /// Divides `0..<count` into the ranges of batches that some networks compute without gradients.
+  package static func ranges(_ count: Int, for networks: [FittedNetwork]) -> [Range<Int>] {
+    ranges(count, size: size(for: networks.map(\.network)))
+  }
+
+  /// Returns the number of images that some networks get at a time. On a device, each batch costs a wait, and small ones
+  /// leave most of it idle. So a batch takes up to a quarter of its memory, which several workers may share.
+  /// - Parameter minimum: the result on the CPU.
+  /// - Returns: the minimum, or a divisor of `maxSize`.
+  package static func size(for networks: [Network], needsGradients: Bool = false, minimum: Int = size) -> Int {
+    guard let device = DefaultDevice.current, !networks.isEmpty else { return minimum }
+    let limits = networks.map { network in
+      let allValues = network.layers.reduce(0) { $0 + Double($1.shape.count) }
+      let valuesPerImage = 3 * network.peakValueCount + (needsGradients ? allValues : 0)
+      return min(Double(device.memorySize / 4) / (4 * valuesPerImage), maxValueCount / Double(network.inputShape.count))
+    }
+    return (0...4).map { maxSize >> $0 }.first { size in limits.allSatisfy { Double(size) <= $0 } } ?? minimum
+  }
+
+  package static let maxSize = 320
+
+  /// Limits the main memory of the batches that are loaded ahead: 160 color images of 224 x 224 pixels.
+  private static let maxValueCount = 25e6
 
   /// Returns the images of the batch, each as a dataset of one image.
   package func images() throws -> [ImageDataset] {

@@ -59,22 +59,23 @@ package struct LogisticRegression {
     let rowScales = scales.reshaped([kernelShape[0], 1])
 
     /// Splits a flat list of values into the kernel, which comes first, and the bias.
-    func weights(_ values: [Float]) -> (kernel: Tensor, bias: Tensor) {
-      let kernel = Tensor(kernelShape, Array(values[..<kernelShape.count]))
-      return (kernel, Tensor([kernelShape[1]], Array(values[kernelShape.count...])))
+    func weights(_ values: Tensor) -> (kernel: Tensor, bias: Tensor) {
+      let bias = values.sliced(kernelShape.count..<values.shape.count)
+      return (values.sliced(0..<kernelShape.count).reshaped(kernelShape), bias)
     }
 
-    let start = [Float](repeating: 0, count: kernelShape.count + kernelShape[1])
+    let start = Tensor(repeating: 0, [kernelShape.count + kernelShape[1]])
     let solution = LBFGS.minimum(from: start, maxIterations: maxIterations) { values in
-      let kernel = weights(values).kernel.asVariable
-      let bias = weights(values).bias.asVariable
+      let unpacked = weights(values)
+      let kernel = unpacked.kernel.asVariable
+      let bias = unpacked.bias.asVariable
       let logits = matrixProduct(scaled, kernel, bias: bias)
       let logProbabilities = logSoftmax(offsets.map { logits + $0 } ?? logits)
       let crossEntropy = (targets * logProbabilities).sum() * (-1 / Float(shape[0]))
       let ridge = (kernel * kernel).sum() * (penalty / 2)
       let loss = kernelPenalties.reduce(crossEntropy + ridge) { $0 + $1(kernel * rowScales) }
       let gradients = gradient(of: loss, wrt: [kernel, bias], isDifferentiable: false)
-      return (loss.scalar, gradients[0].array + gradients[1].array)
+      return (loss.detached, concatenated([gradients[0].reshaped([kernelShape.count]), gradients[1]]))
     }
     let (scaledKernel, scaledBias) = weights(solution)
     let kernel = scaledKernel * rowScales

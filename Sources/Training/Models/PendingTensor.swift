@@ -1,4 +1,5 @@
 import Autodiff
+import Images
 import Kernels
 import Parallelism
 import Processes
@@ -17,17 +18,29 @@ package struct PendingTensor {
     tensor = { Tensor(shape, buffer) }
   }
 
-  /// Stacks samples of one shape along a new first axis.
+  /// Stacks images of one shape along a new first axis. They travel to a device as bytes if that changes no pixel.
   /// - Parameter sample: returns the values of the sample at a position. Called on the threads of the kernels.
   package init(stacking count: Int, of shape: Shape, sample: (Int) -> [Float]) {
-    let buffer = Buffer(uninitialized: count * shape.count)
-    _ = Threads.map(count) { position in
+    let batchShape = Shape([count] + shape.sizes)
+    let isForDevice = Prefetcher.isLoadingAhead || DefaultDevice.current != nil
+    let buffer = Buffer(uninitialized: batchShape.count)
+    let bytes = Threads.map(count) { position -> [UInt8]? in
       let values = sample(position)
       precondition(values.count == shape.count, "\(values.count) values cannot have the shape \(shape)")
       // Each thread writes another part of the buffer.
       (buffer.pointer + position * values.count).update(from: values, count: values.count)
+      return isForDevice ? Intensities.bytes(exactly: values) : nil
     }
-    self.init(Shape([count] + shape.sizes), buffer)
+    guard !bytes.contains(where: { $0 == nil }) else {
+      self.init(batchShape, buffer)
+      return
+    }
+    let all = bytes.reduce(into: [UInt8]()) { $0 += $1 ?? [] }
+    self.init {
+      let halves = all.withUnsafeBufferPointer { DefaultDevice.current?.buffer(dividing: $0, by: 127.5) }
+      return halves.map { Tensor(batchShape, $0) - 1 }
+        ?? Tensor(batchShape, Intensities.uint8(all).normalized(in: all.indices))
+    }
   }
 }
 

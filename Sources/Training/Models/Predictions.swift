@@ -23,7 +23,7 @@ package struct Predictions: Sendable {
   ) throws -> [Predictions] {
     var observations = models.map { _ in [TrainedModel.Observation]() }
     var decisions = models.map { _ in [Decision]() }
-    try input.forEachBatch { batch, range in
+    try input.forEachBatch(for: models.flatMap(\.networks), needsGradients: true) { batch, range in
       for (index, model) in models.enumerated() {
         let new = try checkingDevice { try model.observations(of: batch) }
         decisions[index] += new.map { model.rule($0.logits) }
@@ -70,10 +70,15 @@ package struct BatchedImages {
     ImageBatch(images, indices, stored: stored(indices))
   }
 
+  /// - Parameter needsGradients: whether `body` may compute heatmaps.
   /// - Throws: `CancellationError`, and the errors of `body` and of the device.
-  package func forEachBatch(maxImages: Int = .max, _ body: (ImageBatch, Range<Int>) throws -> Void) throws {
+  package func forEachBatch(
+    for networks: [FittedNetwork], needsGradients: Bool = false, maxImages: Int = .max,
+    _ body: (ImageBatch, Range<Int>) throws -> Void
+  ) throws {
+    let size = ImageBatch.size(for: networks.map(\.network), needsGradients: needsGradients)
     let prefetcher = Prefetcher.forDefaultDevice
-    try prefetcher.forEach(ImageBatch.ranges(min(images.count, maxImages))) { range in
+    try prefetcher.forEach(ImageBatch.ranges(min(images.count, maxImages), size: size)) { range in
       let batch = batch(Array(range))
       // A model with stored features needs no pixels, so that they are read ahead only by cores that are free.
       if prefetcher.threads > 0 { try batch.loadPixels() }
@@ -87,7 +92,7 @@ package struct BatchedImages {
   /// Returns a model's outputs for each image.
   package func observations(by model: TrainedModel) throws -> [TrainedModel.Observation] {
     var observations: [TrainedModel.Observation] = []
-    try forEachBatch { batch, _ in observations += try model.observations(of: batch) }
+    try forEachBatch(for: model.networks) { batch, _ in observations += try model.observations(of: batch) }
     return observations
   }
 }

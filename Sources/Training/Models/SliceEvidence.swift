@@ -16,7 +16,7 @@ package struct SliceEvidence {
   /// - Parameter slices: the indices of all images of one patient.
   package init(of models: [TrainedModel], in images: BatchedImages, slices: [Int]) throws {
     var observations = models.map { _ in [TrainedModel.Observation]() }
-    for range in ImageBatch.ranges(slices.count) {
+    for range in ImageBatch.ranges(slices.count, for: models.flatMap(\.networks)) {
       let batch = images.batch(Array(slices[range]))
       for (index, model) in models.enumerated() {
         observations[index] += try checkingDevice { try model.observations(of: batch) }

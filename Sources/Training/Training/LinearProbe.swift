@@ -17,7 +17,7 @@ struct LinearProbe {
   func fitMean(_ fitted: FittedNetwork, to images: BatchedImages, subsets: [[Int]]) throws -> Parameters {
     guard let layer = network.lastLayerInputIndex else { preconditionFailure("the last layer is not linear") }
     var rows: [[Float]] = []
-    try images.forEachBatch { batch, _ in
+    try images.forEachBatch(for: [fitted]) { batch, _ in
       let inputs = try batch.output(of: layer, in: fitted).array
       rows += inputs.rows(ofLength: inputs.count / batch.count)
     }

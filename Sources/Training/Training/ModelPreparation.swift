@@ -135,16 +135,17 @@ extension ModelPreparation: UntrainedModel {
   mutating func add(_ step: any ImageStep) throws {
     let sets = trialImages.sets.original
     let count = sets.imageCount
+    let batchSize = ImageBatch.size(for: step.networks.map(\.network))
     let shared = try features.cache.shared("\(sets.digest) \(step.identity)") {
       try features.progress.computingFeatures(for: (steps + [step]).title) { report in
         var changes: [ChangedImage] = []
         return try features.cache.images(sets, after: step, progress: report) { position in
-          if position.isMultiple(of: ImageBatch.size) {
+          if position.isMultiple(of: batchSize) {
             try report(FeatureProgress(activity: "changing the images", images: (position, count)))
-            let positions = Array(position..<min(position + ImageBatch.size, count))
+            let positions = Array(position..<min(position + batchSize, count))
             changes = try features.batch(at: positions, of: sets, after: steps).changes(by: step)
           }
-          return try checkingDevice(changes[position % ImageBatch.size].image)
+          return try checkingDevice(changes[position % batchSize].image)
         }
       }
     }

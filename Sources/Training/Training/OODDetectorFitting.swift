@@ -57,7 +57,7 @@ struct OODDetectorFitting {
       let input = isStored ? features.batches(split, of: sets) : BatchedImages(sets[split])
       let firstPatient = split == .training ? 0 : sets.training.count
       let chosen = chosenImages(of: sets[split], maxCount: maxCount)
-      for range in ImageBatch.ranges(chosen.count) {
+      for range in ImageBatch.ranges(chosen.count, for: model.networks) {
         if range.upperBound.isMultiple(of: Self.imagesPerCheck), features.progress.isCancelled() {
           throw CancellationError()
         }

@@ -213,7 +213,7 @@ package struct TrialTrainer {
     func source(_ input: BatchedImages) -> SwapTest.Source {
       let locate: SwapTest.Localizer = { indices in
         let localizer = try preparation.withoutSteps(of: images).localizer(maskFraction: 1)
-        return try ImageBatch.ranges(indices.count).flatMap {
+        return try ImageBatch.ranges(indices.count, for: [localizer.network]).flatMap {
           try localizer.objects(in: input.batch(Array(indices[$0])), hasMasks: !format.segments.isEmpty)
         }
       }

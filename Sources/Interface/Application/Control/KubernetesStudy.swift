@@ -34,8 +34,10 @@ package struct KubernetesStudy {
     let cache = try CacheSettings.lastUsed(in: directory)
     try withLocks {
       let datasets = cache.makeDatasetStore()
-      let results = try StudyDirectory.readShowingProgress(at: directory).finished(datasets: datasets, cache: cache)
-      try results.completeHeatmaps(datasets: datasets)
+      let stored = try StudyDirectory.readShowingProgress(at: directory)
+      let device = DeviceRequest(stored.study.device == .cpu ? .cpu : .auto)
+      let results = try stored.finished(datasets: datasets, cache: cache, device: device)
+      try results.completeHeatmaps(datasets: datasets, device: device)
       try results.writeReportShowingProgress()
     }
   }

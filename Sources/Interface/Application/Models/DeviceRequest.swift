@@ -1,6 +1,7 @@
 import Coordination
 import Logging
 import PyTorch
+import Studies
 import StudyRuns
 import Terminal
 
@@ -13,6 +14,13 @@ package struct DeviceRequest {
   package init(_ setting: DeviceSetting = .auto, python: String = TrainingDevice.defaultPython) {
     self.setting = setting
     self.python = python
+  }
+
+  /// Creates the request for what the coordinator of a study computes itself. Its machine need not have a GPU, even if
+  /// the workers must.
+  init(for study: Study, launch: LaunchConfiguration) throws {
+    let setting = try launch.options.device(for: study.device)
+    self.init(setting == .gpu ? .auto : setting, python: launch.python)
   }
 
   /// Finds the device, and calls `body` with it; see `TrainingDevice.infer`.

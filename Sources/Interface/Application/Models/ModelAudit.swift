@@ -158,7 +158,7 @@ package struct ModelAudit {
     /// Returns the heatmap of each image at `indices`; all are `nil` if the network does not support the method.
     func heatmaps(of indices: [Int], by method: AttributionMethodKind) throws -> [[Float]?] {
       guard pipeline.reasonForRejecting([method]) == nil else { return indices.map { _ in nil } }
-      return try ImageBatch.ranges(indices.count).flatMap { range in
+      return try ImageBatch.ranges(indices.count, size: ImageBatch.size).flatMap { range in
         let request = HeatmapRequest(method, classes: indices[range].map { result.predictedClasses[$0] })
         return try pipeline.heatmaps([request], for: ImageBatch(images, indices[range]))[0].map { $0?.pixels }
       }

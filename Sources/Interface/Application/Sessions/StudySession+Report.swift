@@ -14,8 +14,7 @@ extension StudySession {
   /// Evaluates the models on the pending external test sets, which may take long, then writes and logs the report.
   /// - Parameter heedStop: is called between the steps, and may throw `StudyControl.Stopped`.
   func writeReport(heedStop: () throws -> Void = {}) throws -> (report: StudyReport, conclusion: DashboardConclusion) {
-    // The machine of the coordinator need not have a GPU, even if the workers must.
-    let request = DeviceRequest(device == .gpu ? .auto : device, python: launch.python)
+    let request = try DeviceRequest(for: studyRun.study, launch: launch)
     let results = try StudyDirectory.readShowingProgress(at: directory)
       .finished(
         datasets: studyRun.datasets, cache: launch.options.cache, device: request, makeEvaluator: launch.makeEvaluator,
@@ -38,7 +37,7 @@ extension StudyDirectory {
   /// Returns the directory with these.
   /// - Parameter makeEvaluator: called for each test set; returns `nil` to test in this process.
   func finished(
-    datasets: DatasetStore, cache: CacheSettings, device: DeviceRequest = DeviceRequest(),
+    datasets: DatasetStore, cache: CacheSettings, device: DeviceRequest,
     makeEvaluator: () -> DistributedEvaluator? = { nil }, heedStop: () throws -> Void = {}
   ) throws -> StudyDirectory {
     let results = try testingConcepts(datasets: datasets, cache: cache, device: device, heedStop: heedStop)
@@ -84,7 +83,7 @@ extension StudyDirectory {
   /// Computes the maps by occlusion that the report shows. An error is only a warning, since the study is complete.
   /// - Returns: whether there may be new ones.
   @discardableResult func completeHeatmaps(
-    datasets: DatasetStore, device: DeviceRequest = DeviceRequest(), heedStop: () throws -> Void = {}
+    datasets: DatasetStore, device: DeviceRequest, heedStop: () throws -> Void = {}
   ) throws -> Bool {
     let progress = ProgressLine()
     defer { progress.update(nil) }

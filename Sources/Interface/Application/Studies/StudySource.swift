@@ -123,7 +123,8 @@ package struct StudySource {
     let areNew = run.study.storedConcepts(in: run.directory).isEmpty
     let features = launch.options.cache.makeFeatureCache { Logger.console.warning("\($0)") }
     let records = try run.study.findConcepts(
-      in: run.directory, datasets: run.datasets, features: features, device: DeviceRequest(python: launch.python))
+      in: run.directory, datasets: run.datasets, features: features,
+      device: DeviceRequest(for: run.study, launch: launch))
     if areNew { Logger.console.notice("the concepts are new; check in the report that `ignore` names those you mean") }
     let study = try run.study.resolvingConcepts(records, datasets: run.datasets)
     return try StudyRun(study, file: file, directory: run.directory, datasets: run.datasets)

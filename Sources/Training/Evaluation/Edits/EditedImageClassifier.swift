@@ -21,10 +21,6 @@ package struct EditedImageClassifier {
     self.shared = shared
   }
 
-  /// The number of images that are in memory at a time if features are shared. Batches of `FeatureExtractor` and of
-  /// `ImageBatch` both divide it.
-  private static let chunkSize = 320
-
   /// Returns the decisions by which unedited images are ranked as `RegionDonors`.
   func rankingDecisions(for batch: ImageBatch) throws -> [Decision] {
     try shared?.probeDecisions(for: batch) ?? Decision.means(of: models.map { try $0.decisions(for: batch) })
@@ -35,13 +31,15 @@ package struct EditedImageClassifier {
   ///   several threads.
   /// - Throws: `CancellationError`.
   func decisions(count: Int, edit: @escaping (_ position: Int) -> ImageDataset) throws -> [Decision] {
-    let chunkSize = shared == nil ? ImageBatch.size : Self.chunkSize
+    let batchSize = ImageBatch.size(for: models.flatMap(\.networks).map(\.network))
+    // Shared features are computed for a chunk at a time, which batches of all sizes divide.
+    let chunkSize = shared == nil ? batchSize : ImageBatch.maxSize
     var decisions: [Decision] = []
     try Prefetcher.forDefaultDevice.forEach(ImageBatch.ranges(count, size: chunkSize)) { chunk in
       chunk.map(edit)
     } body: { chunk, edited in
       let outputs = shared?.outputs(of: edited, position: (chunk.lowerBound, count))
-      for range in ImageBatch.ranges(edited.count) {
+      for range in ImageBatch.ranges(edited.count, size: batchSize) {
         if !decisions.isEmpty, isCancelled() { throw CancellationError() }
         let batch = ImageBatch(Array(edited[range]), stored: outputs?(range))
         decisions += Decision.means(of: try models.map { try $0.decisions(for: batch) }).map(\.finite)

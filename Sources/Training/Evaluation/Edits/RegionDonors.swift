@@ -58,7 +58,8 @@ package struct RegionDonors {
   }
 
   private func typical(of candidates: [Int], by classifier: EditedImageClassifier) throws -> [Int] {
-    let margins = try ImageBatch.ranges(candidates.count).flatMap { range in
+    let networks = classifier.models.flatMap(\.networks)
+    let margins = try ImageBatch.ranges(candidates.count, for: networks).flatMap { range in
       let indices = Array(candidates[range])
       let decisions = try checkingDevice { try classifier.rankingDecisions(for: training.batch(indices)) }
       return zip(decisions, training.images.classIndices(indices)).map { $0.margin(of: $1) }

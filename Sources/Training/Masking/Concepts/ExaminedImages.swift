@@ -91,7 +91,7 @@ package struct ExaminedImages {
         format: usedPrecision, cache: shared == nil ? FeatureCache(directory: nil) : cache
       ) { try report(shared == nil ? "\(chunk.lowerBound) of \(indices.count) images" : $0) }
       let positions = shared == nil ? Array(own.indices) : images.subset(own).positions
-      for range in ImageBatch.ranges(own.count) {
+      for range in ImageBatch.ranges(own.count, for: [features.network]) {
         let maps = try features.patches(at: Array(positions[range]))
         for (row, image) in own[range].enumerated() { body(image, maps[row]) }
       }

@@ -152,7 +152,7 @@ package struct LocalizerFit {
     cells: (ImageBatch) throws -> [[(cell: Int, target: ArraySlice<Float>)]]
   ) throws -> CellExamples {
     var examples = CellExamples(penalty: penalty)
-    for range in ImageBatch.ranges(positions.count) {
+    for range in ImageBatch.ranges(positions.count, for: [network]) {
       let batch = try batch(Array(positions[range]))
       let maps = try batch.output(of: inputIndex, in: network)
       let channels = maps.shape[3]

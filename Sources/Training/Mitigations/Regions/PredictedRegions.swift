@@ -13,7 +13,7 @@ package struct PredictedRegions: Sendable {
 
   /// - Parameter batch: returns the images at some positions.
   package init(of positions: [Int], by localizer: RegionLocalizer, batch: ([Int]) throws -> ImageBatch) throws {
-    let maps = try ImageBatch.ranges(positions.count).flatMap {
+    let maps = try ImageBatch.ranges(positions.count, for: [localizer.network]).flatMap {
       try localizer.maps(in: try batch(Array(positions[$0])))
     }
     self.localizer = localizer

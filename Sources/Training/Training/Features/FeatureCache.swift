@@ -235,7 +235,7 @@ package final class FeatureCache: Sendable {
     let parts = FeatureParts(
       extractor, of: "\(request.entry.source) \(rounding)", in: directory, exchange: exchange)
     do {
-      return .files(try parts.files(progress), imagesPerFile: extractor.batchesPerPart * FeatureExtractor.batchSize)
+      return .files(try parts.files(progress), imagesPerFile: extractor.batchesPerPart * extractor.batchSize)
     } catch let error as FileError {
       warnOnce("\(error); continuing without stored features, which is slower and needs more memory")
       return nil

@@ -9,9 +9,9 @@ import Randomness
 import Studies
 
 /// Computes the outputs of a network's frozen layers, called features. The rounding of an image's features may depend
-/// on its batch, so each batch is a fixed range of the source. In Float32, the last one is padded to the same size.
+/// on its batch, so each batch is a fixed range of the source. In Float32, the CPU pads the last one to the same size.
 struct FeatureExtractor: Sendable {
-  static let batchSize = 10
+  let batchSize: Int
 
   private let network: Network
   private let weights: [(name: String, value: Value)]
@@ -24,6 +24,7 @@ struct FeatureExtractor: Sendable {
 
   /// - Parameter layer: the index of the layer whose outputs are computed.
   init(network: Network, parameters: Parameters, source: FeatureSource, layer: Int) {
+    batchSize = ImageBatch.size(for: [network], minimum: 10)
     self.layer = layer
     self.network = network
     self.source = source
@@ -37,15 +38,15 @@ struct FeatureExtractor: Sendable {
   var size: Int { 4 * shape.count * imageCount }
 
   func size(ofBatches batches: Range<Int>) -> Int {
-    let firstImage = batches.lowerBound * Self.batchSize
-    let endImage = min(batches.upperBound * Self.batchSize, imageCount)
+    let firstImage = batches.lowerBound * batchSize
+    let endImage = min(batches.upperBound * batchSize, imageCount)
     return 4 * shape.count * (endImage - firstImage)
   }
 
-  var batchCount: Int { (imageCount + Self.batchSize - 1) / Self.batchSize }
+  var batchCount: Int { (imageCount + batchSize - 1) / batchSize }
 
-  /// A part of the features is computed by one worker while others compute the other parts.
-  var batchesPerPart: Int { max(4, (batchCount + Self.maxParts - 1) / Self.maxParts) }
+  /// A part of the features, of at least 40 images, is computed by one worker while others compute the other parts.
+  var batchesPerPart: Int { max((39 + batchSize) / batchSize, (batchCount + Self.maxParts - 1) / Self.maxParts) }
 
   /// A file is open for each part.
   private static let maxParts = 64
@@ -53,8 +54,8 @@ struct FeatureExtractor: Sendable {
   /// Reads the input for at most `batchSize` images.
   func load(_ indices: [Int]) throws -> PendingTensor {
     // On the CPU, layers with rounded products take each image alone, and so need no padding.
-    let isPadded = source.layer == Network.imagesIndex && (network.rounding.format == .float32 || device != nil)
-    let padding = repeatElement(indices[indices.count - 1], count: isPadded ? Self.batchSize - indices.count : 0)
+    let isPadded = source.layer == Network.imagesIndex && network.rounding.format == .float32 && device == nil
+    let padding = repeatElement(indices[indices.count - 1], count: isPadded ? batchSize - indices.count : 0)
     return try source.load(indices + padding)
   }
 
@@ -75,8 +76,8 @@ struct FeatureExtractor: Sendable {
     _ batches: Range<Int>, _ progress: FeatureCache.ProgressHandler, _ body: (Buffer) throws -> Void
   ) throws {
     let activity = source.layer == Network.imagesIndex ? "features of frozen layers" : "last frozen layers"
-    try Prefetcher.forDefaultDevice.forEach(batches.map { $0 * Self.batchSize }) { first in
-      try load(Array(first..<min(first + Self.batchSize, imageCount)))
+    try Prefetcher.forDefaultDevice.forEach(batches.map { $0 * batchSize }) { first in
+      try load(Array(first..<min(first + batchSize, imageCount)))
     } body: { first, input in
       // Workers take the parts in their order, so that the earlier images are done, or are with other workers.
       try progress(FeatureProgress(activity: activity, images: (first, imageCount)))
@@ -105,7 +106,7 @@ struct FeatureExtractor: Sendable {
 
   func key(source: String, part: Int) -> String {
     var hash = BLAKE2b()
-    hash.update("heatsweep features 4\n\(source) \(shape) \(imageCount)\n\(self.source.name) \(part)\n")
+    hash.update("heatsweep features 4\n\(source) \(shape) \(imageCount) \(batchSize)\n\(self.source.name) \(part)\n")
     return hash.hexDigest
   }
 }

@@ -6,7 +6,7 @@ import Models
 /// The precomputed features of a set of images.
 package final class FeatureSet: Sendable {
   enum Storage {
-    /// Features in memory, with one buffer per batch of the extractor.
+    /// Features in memory, in buffers of the same number of images, except for the last one.
     case memory([Buffer])
 
     /// Files of the same number of images, except for the last one.
@@ -62,7 +62,7 @@ package final class FeatureSet: Sendable {
     switch storage {
     case .memory(let batches):
       for (row, image) in indices.enumerated() {
-        let (batch, position) = image.quotientAndRemainder(dividingBy: FeatureExtractor.batchSize)
+        let (batch, position) = image.quotientAndRemainder(dividingBy: batches[0].count / size)
         copy(batches[batch], position, to: row)
       }
     case .files(let files, let imagesPerFile):
@@ -72,7 +72,7 @@ package final class FeatureSet: Sendable {
         try files[file].read(into: bytes, at: 4 * size * position)
       }
     case .none(let extractor):
-      let ranges = ImageBatch.ranges(indices.count, size: FeatureExtractor.batchSize)
+      let ranges = ImageBatch.ranges(indices.count, size: extractor.batchSize)
       // A linear probe requests all images at once, whose inputs would not fit into memory.
       let loaded = try ranges.prefix(Self.maxLoadedBatches).map { try extractor.load(Array(indices[$0])) }
       return PendingTensor {

@@ -21,13 +21,11 @@ package struct ModelInput {
     let shape = fitted.network.headInputShape
     let count = batches.images.count
     var values: [Float] = []
-    try batches.forEachBatch { batch, _ in
+    try batches.forEachBatch(for: [fitted]) { batch, _ in
       values += try batch.output(of: fitted.network.headInputIndex, in: fitted).array
     }
-    let buffers = ImageBatch.ranges(values.count, size: FeatureExtractor.batchSize * shape.count).map {
-      Buffer(Array(values[$0]))
-    }
-    self.init(batches.images, features: FeatureSet(.memory(buffers), count: count, shape: shape, areHeadInputs: true))
+    let features = FeatureSet(.memory([Buffer(values)]), count: count, shape: shape, areHeadInputs: true)
+    self.init(batches.images, features: features)
   }
 
   /// The input of a network for a batch, at the layer where its forward pass begins.
@@ -69,7 +67,7 @@ package struct ModelInput {
   /// The inputs of the network's head for all versions of all images, a row for each.
   func headInputs(of network: Network, _ parameters: Parameters) throws -> Tensor {
     if let features, features.areHeadInputs { return try features.tensor(0..<versionCount * images.count) }
-    let rows = try ImageBatch.ranges(images.count).flatMap { batch in
+    let rows = try ImageBatch.ranges(images.count, size: ImageBatch.size(for: [network])).flatMap { batch in
       let values =
         try features?.tensor(batch)
         ?? network.forwardFeatures(images.tensor(batch, channels: network.imageChannels), parameters)

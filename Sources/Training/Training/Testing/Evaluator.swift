@@ -1,4 +1,4 @@
-import Attribution
+import Autodiff
 import Kernels
 import Models
 import Networks
@@ -19,28 +19,34 @@ package struct Evaluator {
     self.isCancelled = isCancelled
   }
 
-  /// Needs no more memory than a training step.
-  private static let batchSize = 20
-
   /// The mean classification loss, the accuracy, and the logits of each image.
   package func validate(
     _ parameters: Parameters, _ input: ModelInput
   ) throws -> (loss: Double, accuracy: Double, logits: [Float]) {
     let images = input.images
-    var lossSum: Double = 0
-    var isCorrect: [Bool] = []
-    var logits: [Float] = []
-    try Prefetcher.forDefaultDevice.forEach(ImageBatch.ranges(images.count, size: Self.batchSize)) { batch in
+    let batches = ImageBatch.ranges(images.count, size: ImageBatch.size(for: [network], minimum: 20))
+    var outputs: [Tensor] = []
+    try Prefetcher.forDefaultDevice.forEach(batches) { batch in
       try input.load(Array(batch), channels: network.imageChannels)
     } body: { batch, loaded in
       if batch.lowerBound > 0, isCancelled() { throw CancellationError() }
-      let outputs = try input.values(loaded).outputs(of: network, parameters)
-      let classes = images.classIndices(batch)
-      lossSum += Double(classificationLoss(logits: outputs.logits, classes: classes).scalar) * Double(batch.count)
-      isCorrect += zip(outputs.predictedClasses, classes).map { $0 == $1 }
-      logits += outputs.logits.array
+      outputs.append(try input.values(loaded).outputs(of: network, parameters).logits.detached)
     }
-    try DefaultDevice.current?.throwPendingError()
+    // A device is read only once, so that it always has the next batch.
+    let buffers = outputs.map(\.buffer)
+    let logits = try checkingDevice { Indexing.concatenate(buffers, rowLengths: buffers.map(\.count)).array }
+    var lossSum: Double = 0
+    var isCorrect: [Bool] = []
+    onCPU {
+      let classCount = network.classCount
+      for batch in batches {
+        let rows = Tensor(
+          [batch.count, classCount], Array(logits[batch.lowerBound * classCount..<batch.upperBound * classCount]))
+        let classes = images.classIndices(batch)
+        lossSum += Double(classificationLoss(logits: rows, classes: classes).scalar) * Double(batch.count)
+        isCorrect += zip(rows.indicesOfRowMaxima.values, classes).map { $0 % classCount == $1 }
+      }
+    }
     let loss = lossSum / Double(images.count)
     let accuracy = Double(isCorrect.count { $0 }) / Double(images.count)
     return (loss, accuracy, logits)

@@ -56,7 +56,7 @@ final class SharedEvaluation: SharedFeatures {
     var random = RandomGenerator(seed: RandomGenerator.derive(trial.imageSeed, "probe"))
     let chosen = random.permutation(of: sets.training.count).prefix(Self.maxProbeImageCount).sorted()
     let training = stored.batches(.training, of: sets)
-    let rows = try ImageBatch.ranges(chosen.count).flatMap { range in
+    let rows = try ImageBatch.ranges(chosen.count, for: [network]).flatMap { range in
       try headInputs(of: training.batch(Array(chosen[range])), in: network).array
     }
     let classes = sets.training.classIndices(chosen)

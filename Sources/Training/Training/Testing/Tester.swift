@@ -155,7 +155,8 @@ package struct Tester {
     var tuners: [AttributionMethodKind: ThresholdTuner] = [:]
     var means: [AttributionMethodKind: [Double]] = [:]
     let images = input.images
-    try input.forEachBatch(maxImages: Self.thresholdImagesPerClass * images.format.classes.count) { batch, range in
+    let count = Self.thresholdImagesPerClass * images.format.classes.count
+    try input.forEachBatch(for: model.networks, needsGradients: true, maxImages: count) { batch, range in
       let predicted = try model.decisions(for: batch).map(\.classIndex)
       let masks = range.map { ImageMasks(images, image: $0).inside }
       for (method, heatmaps) in try maps(batch, range, of: images, predicted, &slowMethodTime) {
