@@ -43,7 +43,9 @@ import Testing
 
 @Suite(.integration(if: TestDevice.installation != nil, "needs PyTorch")) struct PyTorchCheckTests {
   @Test func `PyTorch agrees with the CPU`() throws {
-    try DeviceCheck.run(on: #require(try TestDevice.torch()), checksMixedPrecision: true)
+    let device = try #require(try TestDevice.torch())
+    try DeviceCheck.run(on: device)
+    try DeviceCheck.runStep(on: device, usesMixedPrecision: true)
   }
 
   @Test func `every check computes on the device`() throws {

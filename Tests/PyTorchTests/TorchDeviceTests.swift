@@ -23,15 +23,21 @@ struct TorchDeviceTests {
     (0..<count).map { Float(($0 * 7919) % 101) / 101 - 0.5 }
   }
 
-  @Test func `convolutions on GPUs do not use TF32`() throws {
+  @Test(arguments: ["CuDNN", "CuBLAS"]) func `products on GPUs do not use TF32`(name: String) throws {
     let directory = try #require(TestDevice.installation).libraryDirectory
     // Within `#require`, the pointers to the texts would dangle.
     let handle = dlopen("\(directory)/libtorch.so", RTLD_NOW)
     let library = try #require(handle)
-    let names = ["_ZN2at13globalContextEv", "_ZNK2at7Context14allowTF32CuDNNESt8optionalINS_9Float32OpEE"]
+    let getter = name == "CuDNN" ? "14allowTF32CuDNNESt8optionalINS_9Float32OpEE" : "15allowTF32CuBLASEv"
+    let names = [
+      "_ZN2at13globalContextEv", "_ZNK2at7Context\(getter)", "_ZN2at7Context\(12 + name.count)setAllowTF32\(name)Eb",
+    ]
     let symbols = names.compactMap { (name: String) in dlsym(library, name) }
-    try #require(symbols.count == 2)
+    try #require(symbols.count == 3)
     let context = unsafeBitCast(symbols[0], to: (@convention(c) () -> UnsafeMutableRawPointer).self)()
+    // As in NVIDIA's images.
+    unsafeBitCast(symbols[2], to: (@convention(c) (UnsafeMutableRawPointer, Bool) -> Void).self)(context, true)
+    _ = try TestDevice.torch()
     // The second argument is an empty `std::optional`.
     let allowsTF32 = unsafeBitCast(symbols[1], to: (@convention(c) (UnsafeMutableRawPointer, Int) -> Bool).self)
     let isAllowed = allowsTF32(context, 0)

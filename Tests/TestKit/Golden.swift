@@ -130,3 +130,7 @@ package struct TinyNetwork: Decodable, Sendable {
 
   package var batch: Tensor { images.tensor }
 }
+
+extension Network.Outputs {
+  package var predictedClasses: [Int] { logits.indicesOfRowMaxima.values.map { $0 % logits.shape[1] } }
+}

@@ -93,7 +93,7 @@ import TrialTestKit
     expectRefused("another rate", because: "it belongs to another trial", #_sourceLocation)
   }
 
-  @Test func `checkpoint of version 5 is recognized by the ID of its trial`() throws {
+  @Test func `checkpoint of version 5 is resumed after its trial was renamed`() throws {
     let saved = try Safetensors(data: contents, name: "checkpoint")
     let progress = try #require(saved.metadata["progress"])
       .replacing(#""trialIdentity":"\#(trial.identity)""#, with: #""identity":"of another kind""#)
@@ -102,7 +102,7 @@ import TrialTestKit
     #expect(try load().epochs.count == 1)
     var other = trial
     other.id = "other"
-    #expect(throws: WeightsError.self) { try Checkpoint(url: file).load(other) }
+    #expect(try Checkpoint(url: file).load(other).epochs.count == 1)
   }
 
   @Test func `checkpoint without metadata is rejected`() throws {

@@ -245,7 +245,7 @@ struct DeviceTrainingTests {
   }
 
   /// Training in mixed precision changes the weights only by rounding, and not how they are evaluated.
-  @Test(.needsSimulatedGPU, arguments: arms) func `mixed precision gives the result of the CPU`(arm: Arm) throws {
+  @Test(.needsSimulatedGPU, arguments: arms) func `mixed precision gives the result of Float32`(arm: Arm) throws {
     let trial = trial(arm, isEvaluated: true)
     let directory = try TrialDirectory()
     var trainer = TrialTrainer(trial: trial, images: TrainingSamples.drawn(trial), directory: directory.url)

@@ -193,6 +193,24 @@ extension EndToEndTests {
       #expect(!run.errors.contains("simulated GPU"), "\(run.errors)")
     }
 
+    /// The GPU reports 100 times the memory that is left of it.
+    @Test(.needsSimulatedGPU) func `batches of tests shrink if others hold most of the memory`() throws {
+      let sandbox = try StudySandbox()
+      let text = """
+        name: large
+        trials_per_arm: 1
+        epochs: 1
+        batch_size: 4
+        images: {training: 8, validation: 320, test: 8}
+        arms: [{name: a}]
+        experiments: [{name: size, scenario: size}]
+        """
+      try sandbox.write(text, to: "tiny.yaml")
+      let run = try start(sandbox, on: [(120_000_000, 0)], [])
+      #expect(try run.waitForExit() == 0 && !run.errors.contains(" failed on "), "\(run.errors)")
+      #expect(try sandbox.column("worker_device") == ["size-a-00": "simulated GPU 0"])
+    }
+
     /// A worker needs 40 MB.
     @Test(.needsSimulatedGPU) func `GPU with too little memory for two workers gets one`() throws {
       let sandbox = try StudySandbox()
@@ -282,6 +300,21 @@ extension EndToEndTests {
       try run(SmallStudy.text(arms: arms, trials: 1, field), in: sandbox, environment)
       #expect(try sandbox.column("training_precision") == ["size-steps-00": expected, "size-probe-00": "float32"])
       #expect(try Set(sandbox.column("worker_device").values) == [field == "device: cpu" ? "CPU" : "simulated GPU 0"])
+    }
+
+    @Test(.needsSimulatedGPU) func `head on stored features is trained in Float32`() throws {
+      let sandbox = try StudySandbox()
+      try run(
+        SmallStudy.text(arms: ["{name: a, trainable_layers: head}"], trials: 1), in: sandbox, gpus(1, in: sandbox))
+      #expect(try sandbox.column("training_precision") == ["size-a-00": "float32"])
+    }
+
+    @Test(.needsSimulatedGPU) func `GPU that fails the check of mixed precision trains in Float32`() throws {
+      let sandbox = try StudySandbox()
+      let environment = try gpus(1, in: sandbox).merging(["SIMULATED_BFLOAT16_FAULT": "1"]) { $1 }
+      try run(SmallStudy.text(arms: ["{name: a}"], trials: 1), in: sandbox, environment)
+      #expect(try sandbox.column("training_precision") == ["size-a-00": "float32"])
+      #expect(try sandbox.column("worker_device") == ["size-a-00": "simulated GPU 0"])
     }
 
     @Test func `PyTorch's CPU trains in mixed precision if it has the instructions`() throws {

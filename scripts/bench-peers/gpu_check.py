@@ -113,7 +113,7 @@ class Study(Command):
                 self.part.log(f"{file}:\n{file.read_text(errors='replace')}")
         self.trials = table_of(self.output / "results.csv")
         for trial in self.trials:
-            pattern = r"trial_id|state|attempts|exclusion_reason|precision|test_accuracy|worker_device|\w+_seconds"
+            pattern = r"trial_id|state|attempts|exclusion_reason|training_precision|test_accuracy|worker_device|\w+_seconds"
             self.part.log(" ".join(f"{key}={value}" for key, value in trial.items() if re.fullmatch(pattern, key)))
         require({trial["state"] for trial in self.trials} == {"done"}, "not all trials are done")
         devices = {trial["worker_device"] for trial in self.trials}
@@ -124,6 +124,12 @@ class Study(Command):
 class Check:
     def __init__(self, size: Size, is_simulated: bool) -> None:
         self.size, self.is_simulated = size, is_simulated
+        self.is_mixed: bool | None = True if is_simulated else None
+
+    def has_bfloat16(self, part: Part) -> bool:
+        if self.is_mixed is None:
+            self.is_mixed = bool(self.peer(part, "has_bfloat16")[1])
+        return self.is_mixed
 
     def peer(self, part: Part, function: str, *arguments: object) -> tuple[float, Any]:
         """The seconds of a function of gpu_peers.py with the start of Python, and its result."""
@@ -195,7 +201,9 @@ class Check:
         # With few images, only the baseline is sure to learn.
         lowest = accuracies[0] if self.size.images < 1200 else min(accuracies)
         require(lowest > 0.5, f"the test accuracies are {accuracies}, and guessing gives 0.25")
-        yield [f"quick.yaml on {trials[0]['worker_device']}, test accuracies {accuracies}", "passed"]
+        expected, found = "mixed" if self.has_bfloat16(part) else "float32", trials[0]["training_precision"]
+        require(found == expected, f"expected the precision {expected}, found {found}")
+        yield [f"quick.yaml on {trials[0]['worker_device']}, {found}, test accuracies {accuracies}", "passed"]
 
     def resume(self, part: Part) -> Iterator[Row]:
         images = {"training": self.size.images, "validation": 20, "test": 20}
@@ -248,7 +256,7 @@ class Check:
 
     def step(self, part: Part, model: str, loss: str, batch_size: int, target: str) -> Row:
         settings = ["--model", model, "--loss", loss, "--batch-size", batch_size, "--steps", self.size.steps]
-        device = ["--device", "gpu", "--python", sys.executable, "--mixed-precision"]
+        device = ["--device", "gpu", "--python", sys.executable, *["--mixed-precision"] * self.has_bfloat16(part)]
         timing = self.result(part.run(PROGRAMS / "heatsweep-bench", "step", *settings, *device))
         _, peer = self.peer(part, "step", model, loss, batch_size, self.size.steps)
         own = timing["ms_per_image_median"] * batch_size / 1000
@@ -299,7 +307,7 @@ class Check:
         total, times = self.peer(part, "tune", str(folder), pixels, self.size.batch_size, epochs)
         yield timed(f"ResNet-50, {self.size.files:,} files, epochs: {epochs}", study.seconds, total, "0.8")
         own = float(study.trials[0]["training_seconds"])
-        yield timed("the training alone, per epoch", own / epochs, sum(times) / epochs, "")
+        yield timed("a mean epoch; the peer's last, which also decodes the files", own / epochs, times[-1], "")
 
 
 CHECKS = ["tests", "study", "resume", "predict"]
@@ -344,6 +352,7 @@ def set_environment(work: Path, simulated_gpu: Path | None) -> None:
     os.environ |= {"HF_HUB_OFFLINE": "1", "PYTHONUNBUFFERED": "1"}
     if simulated_gpu:
         (work / "nvidia0").touch()
+        os.environ["SIMULATED_BFLOAT16"] = "0"
         os.environ |= {"HEATSWEEP_DEVICES": str(work), "PYTHONPATH": str(simulated_gpu), "OMP_NUM_THREADS": "1"}
     torch = importlib.util.find_spec("torch")
     if not torch or not torch.origin or not torch.cached:

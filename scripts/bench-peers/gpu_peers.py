@@ -32,9 +32,14 @@ Loss = Callable[[Tensor, Tensor, Tensor, Tensor], Tensor]
 Split = tuple[Tensor, Tensor]
 
 
-def bfloat16() -> Any:
+def has_bfloat16() -> bool:
     # A CPU without instructions for it would take minutes.
-    return torch.autocast(DEVICE, torch.bfloat16, enabled=DEVICE != "cpu")
+    return DEVICE != "cpu" and bool(torch.cuda.is_bf16_supported(including_emulation=False))
+
+
+def bfloat16() -> Any:
+    """Mixed precision where heatsweep has it."""
+    return torch.autocast(DEVICE, torch.bfloat16, enabled=has_bfloat16())
 
 
 def now() -> float:
@@ -252,5 +257,5 @@ def tune(folder: str, pixels: int, batch_size: int, epochs: int) -> list[float]:
 
 
 if __name__ == "__main__":
-    functions: list[Callable[..., object]] = [step, default, paper, probe, tune]
+    functions: list[Callable[..., object]] = [has_bfloat16, step, default, paper, probe, tune]
     print(json.dumps({function.__name__: function for function in functions}[sys.argv[2]](*json.loads(sys.argv[3]))))

@@ -16,11 +16,8 @@ package enum DeviceCheck {
   /// The same for the result of a single function, in which rounding errors do not accumulate.
   private static let functionTolerance = 0.01
 
-  /// - Parameter checksMixedPrecision: whether the device will train in mixed precision.
   /// - Throws: `Failure` if the device reports an error, or if its results differ by more than rounding.
-  package static func run(
-    on device: any Device, checksMixedPrecision: Bool = false, functions: [Function] = functions
-  ) throws {
+  package static func run(on device: any Device, functions: [Function] = functions) throws {
     for function in functions {
       let name = "`\(function.name)`"
       let results = try results(of: name, on: device) { function.compute().map { $0?.array ?? [] } }
@@ -28,11 +25,14 @@ package enum DeviceCheck {
         try compare(found, with: expected, tolerance: functionTolerance, subject: "the result of \(name)")
       }
     }
-    for isMixed in checksMixedPrecision ? [false, true] : [false] {
-      let name = "a training step" + (isMixed ? " in mixed precision" : "")
-      let (found, expected) = try results(of: name, on: device) { try gradients(usesMixedPrecision: isMixed) }
-      try compare(found, with: expected, of: name)
-    }
+    try runStep(on: device, usesMixedPrecision: false)
+  }
+
+  /// Checks a training step alone, and throws as `run` does.
+  package static func runStep(on device: any Device, usesMixedPrecision: Bool) throws {
+    let name = "a training step" + (usesMixedPrecision ? " in mixed precision" : "")
+    let (found, expected) = try results(of: name, on: device) { try gradients(usesMixedPrecision: usesMixedPrecision) }
+    try compare(found, with: expected, of: name)
   }
 
   private static func results<Value>(

@@ -22,11 +22,14 @@ package func gradient(
     guard let origin = tensor.origin, needsGradient.contains(true) else { continue }
     // The cotangents of the variables are kept; the others are consumed, so that their memory can be reused.
     guard var cotangent = targets.contains(id) ? cotangents[id] : cotangents.removeValue(forKey: id) else { continue }
-    // A pullback computes in the format of its operation.
-    if cotangent.buffer.format != tensor.buffer.format, !(origin.rule is Conversion) {
+    let firstInputID = ObjectIdentifier(origin.inputs[0])
+    if origin.rule is Conversion {
+      // The cotangents of several uses are added in Float32.
+      cotangents[firstInputID] = cotangents[firstInputID]?.converted(to: .float32)
+    } else if cotangent.buffer.format != tensor.buffer.format {
+      // A pullback computes in the format of its operation.
       cotangent = cotangent.converted(to: tensor.buffer.format)
     }
-    let firstInputID = ObjectIdentifier(origin.inputs[0])
     if !isDifferentiable, origin.inputs.count == 1, let accumulated = cotangents.removeValue(forKey: firstInputID) {
       cotangents[firstInputID] = origin.rule.pullback(
         consume cotangent, inputs: [origin.inputs[0].detached], output: tensor.detached,

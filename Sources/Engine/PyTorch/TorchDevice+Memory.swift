@@ -21,7 +21,7 @@ extension TorchDevice {
     return TorchTensor(handle, on: self, sizes: [count], type)
   }
 
-  /// PyTorch never frees pinned memory, so that it is only for what has the size of a batch.
+  /// PyTorch never frees pinned memory, so that it is not for the inputs of a whole dataset.
   private static let maxPinnedSize = 256 << 20
 
   func upload(_ bytes: UnsafeRawBufferPointer, count: Int, _ type: ElementType) -> TorchTensor {

@@ -9,7 +9,7 @@ package final class TorchDevice: Device {
   /// The index among the devices of the same type.
   package let index: Int
 
-  package let memorySize: Int
+  package var memorySize: Int { state.withLock(\.memorySize) }
 
   let library: TorchLibrary
   private let state = Mutex(State())
@@ -17,6 +17,7 @@ package final class TorchDevice: Device {
   private struct State {
     var statistics = Statistics()
     var error: DeviceError?
+    var memorySize = 0
 
     /// Scalars and channels of equal values that operators need, so that they are created once.
     var constants: [Constant: TorchTensor] = [:]
@@ -53,7 +54,8 @@ package final class TorchDevice: Device {
     library = try TorchLibrary(installation)
     self.type = type
     self.index = index
-    memorySize = installation.gpus.first { $0.type == type && $0.index == index }?.totalMemory ?? 0
+    let gpu = installation.gpus.first { $0.type == type && $0.index == index }
+    state.withLock { $0.memorySize = gpu?.totalMemory ?? 0 }
     try check()
   }
 
@@ -70,6 +72,12 @@ package final class TorchDevice: Device {
       return state.error
     }
     if let error { throw error }
+  }
+
+  /// Makes batches as small as on the CPU from now on, since other processes may hold most of the memory.
+  /// - Returns: whether they may have been larger.
+  package func forgetMemorySize() -> Bool {
+    state.withLock { exchange(&$0.memorySize, with: 0) } > 0
   }
 
   func count(_ statistic: WritableKeyPath<Statistics, Int>) {

@@ -140,13 +140,19 @@ final class TorchLibrary: @unchecked Sendable {
         })
     }
 
-    // Lets cuDNN compute convolutions in a fixed order, and in Float32 instead of TF32, which has 10 bits of mantissa.
-    // These are not part of the C interface, so they may be missing later.
-    let switches = ["_ZN2at7Context21setDeterministicCuDNNEb": true, "_ZN2at7Context17setAllowTF32CuDNNEb": false]
+    // Lets cuDNN compute convolutions in a fixed order. Forbids TF32, which has 10 bits of mantissa, and which NVIDIA's
+    // images switch on for cuBLAS too. These are not part of the C interface, so they may be missing later.
+    let switches = [
+      "_ZN2at7Context21setDeterministicCuDNNEb": true, "_ZN2at7Context17setAllowTF32CuDNNEb": false,
+      "_ZN2at7Context18setAllowTF32CuBLASEb": false,
+    ]
     if let context = optional("_ZN2at13globalContextEv", as: (@convention(c) () -> UnsafeMutableRawPointer).self) {
       for (name, isOn) in switches {
         optional(name, as: (@convention(c) (UnsafeMutableRawPointer, Bool) -> Void).self)?(context(), isOn)
       }
+      // cuBLAS may still split a sum of bfloat16 products, but must add the parts in Float32.
+      let name = "_ZN2at7Context27setAllowBF16ReductionCuBLASEbb"
+      optional(name, as: (@convention(c) (UnsafeMutableRawPointer, Bool, Bool) -> Void).self)?(context(), false, true)
     }
     elementTypes = try constants("aoti_torch_dtype")
     deviceTypes = try constants("aoti_torch_device_type")

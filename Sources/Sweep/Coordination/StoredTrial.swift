@@ -61,6 +61,9 @@ package struct StoredTrial: Sendable, Equatable {
   /// What a search has decided about the trial, which the cluster does not interpret; `nil` before the first decision.
   package var searchState: Data?
 
+  /// The identity under which experiment trackers know a trial that was planned before version 6.0; otherwise `nil`.
+  package var formerIdentity: String?
+
   /// The checkpoints, the latest first.
   package var checkpoints: [TrialFile] = []
 

@@ -19,10 +19,12 @@ package struct StudyDescription: Encodable {
   package init(_ directory: StudyDirectory) {
     columns = directory.study.experiments.map { $0.source.customDataset?.settings.source.layout?.table?.columns ?? [:] }
     trials = directory.records.map(\.trial).compactMap { trial in
-      guard let digest = directory.stored.trials[trial.number].resultDigest else { return nil }
+      let stored = directory.stored.trials[trial.number]
+      guard let digest = stored.resultDigest else { return nil }
+      let identity = stored.formerIdentity ?? trial.identity
       let settings = SettingColumn.all.compactMap { column in column.valueInArm(trial.arm).map { (column.field, $0) } }
       return TrialDescription(
-        id: trial.id, key: [trial.experiment.name, trial.arm.baseName, trial.identity, digest].joined(separator: " "),
+        id: trial.id, key: [trial.experiment.name, trial.arm.baseName, identity, digest].joined(separator: " "),
         settings: Dictionary(settings) { first, _ in first })
     }
   }

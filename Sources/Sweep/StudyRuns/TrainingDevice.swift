@@ -14,7 +14,7 @@ package enum TrainingDevice: Sendable {
   case cpu
 
   /// A device of PyTorch: a GPU, or for tests the CPU. `slot` is this worker's reservation of a share of the GPU.
-  case torch(TorchDevice, name: String, slot: GPUSlots.Slot?)
+  case torch(TorchDevice, name: String, slot: GPUSlots.Slot?, hasBFloat16: Bool)
 
   /// The Python interpreter unless the user names another one.
   package static let defaultPython = "python3"
@@ -22,11 +22,22 @@ package enum TrainingDevice: Sendable {
   private static let slots = GPUSlots()
 
   /// The name of PyTorch's device, stored in the field `gpu` of trial results; `nil` for heatsweep's own kernels.
-  package var gpu: String? { if case .torch(_, let name, _) = self { name } else { nil } }
+  package var gpu: String? { if case .torch(_, let name, _, _) = self { name } else { nil } }
 
-  /// Whether the device can train in mixed precision. heatsweep's own kernels cannot, and PyTorch's CPU has no slot.
-  package var hasBFloat16: Bool {
-    if case .torch(_, _, let slot) = self { slot?.gpu.hasBFloat16 ?? Processor.hasBFloat16 } else { false }
+  /// Whether the device can train in mixed precision, which heatsweep's own kernels cannot.
+  package var hasBFloat16: Bool { if case .torch(_, _, _, let hasBFloat16) = self { hasBFloat16 } else { false } }
+
+  /// A device whose check of mixed precision fails can still train in Float32.
+  private init(_ device: TorchDevice, name: String, slot: GPUSlots.Slot?) throws {
+    var hasBFloat16 = slot?.gpu.hasBFloat16 ?? Processor.hasBFloat16
+    do {
+      if hasBFloat16 { try DeviceCheck.runStep(on: device, usesMixedPrecision: true) }
+    } catch {
+      try device.check()
+      Logger.console.warning("\(name): \(error); continuing in Float32")
+      hasBFloat16 = false
+    }
+    self = .torch(device, name: name, slot: slot, hasBFloat16: hasBFloat16)
   }
 
   /// Finds the device for this process, which keeps it until it exits.
@@ -38,8 +49,8 @@ package enum TrainingDevice: Sendable {
     case .cpu: return (.cpu, nil)
     case .torchCPU:
       let device = try TorchDevice(TorchInstallation(python: python), .cpu)
-      try DeviceCheck.run(on: device, checksMixedPrecision: Processor.hasBFloat16)
-      return (.torch(device, name: "PyTorch's CPU", slot: nil), nil)
+      try DeviceCheck.run(on: device)
+      return (try TrainingDevice(device, name: "PyTorch's CPU", slot: nil), nil)
     case .gpu, .auto:
       do {
         return (try acquireGPU(python: python), nil)
@@ -56,7 +67,7 @@ package enum TrainingDevice: Sendable {
     var failure: (any Error)?
     while let slot = try slots.acquire(gpus) {
       do {
-        return .torch(try TorchDevice(testing: slot.gpu, of: installation), name: slot.gpu.name, slot: slot)
+        return try TrainingDevice(TorchDevice(testing: slot.gpu, of: installation), name: slot.gpu.name, slot: slot)
       } catch {
         failure = HeatsweepError("\(slot.gpu.name): \(error)")
         gpus.removeAll { $0 == slot.gpu }
@@ -65,12 +76,12 @@ package enum TrainingDevice: Sendable {
     throw failure ?? HeatsweepError("the GPUs do not have enough memory for more workers")
   }
 
-  /// Runs a computation on this device. After an out-of-memory error, `body` may run a second time.
+  /// Runs a computation on this device. After an out-of-memory error, `body` may run again.
   ///
   /// Ends the process if its GPU has stopped working, or cannot hold the models of all workers that share it. The trial
   /// then resumes in another process.
   func run<Value>(_ body: () throws -> Value) throws -> Value {
-    guard case .torch(let device, let name, let slot) = self else { return try body() }
+    guard case .torch(let device, let name, let slot, _) = self else { return try body() }
     var isFirstAttempt = true
     while true {
       do {
@@ -81,6 +92,7 @@ package enum TrainingDevice: Sendable {
           Self.endProcess("\(name): \(error); the GPU has stopped working")
         }
         guard case .outOfMemory = error else { throw error }
+        if device.forgetMemorySize() { continue }
         if let slot, try Self.slots.lowerWorkerLimit(for: slot) {
           Self.endProcess("\(name): \(error); continuing with fewer workers on this GPU")
         }
@@ -95,7 +107,7 @@ package enum TrainingDevice: Sendable {
 
   /// Applies trained models on this device. If they do not fit into its memory, `body` runs again on the CPU.
   package func infer<Value>(_ body: () throws -> Value) throws -> Value {
-    guard case .torch(let device, let name, let slot) = self else { return try body() }
+    guard case .torch(let device, let name, let slot, _) = self else { return try body() }
     defer { withExtendedLifetime(slot) {} }
     do {
       let result = Result { try device.run(body) }
@@ -104,6 +116,7 @@ package enum TrainingDevice: Sendable {
       return try result.get()
     } catch let error as DeviceError {
       guard case .outOfMemory = error else { throw HeatsweepError("\(name): \(error); try --device cpu") }
+      if device.forgetMemorySize() { return try infer(body) }
       Logger.console.warning("\(name): \(error); continuing on the CPU")
       return try body()
     }
@@ -121,6 +134,6 @@ extension TorchDevice {
   /// Throws if the GPU cannot be used, or if its results differ from the CPU's.
   package convenience init(testing gpu: TorchInstallation.GPU, of installation: TorchInstallation) throws {
     try self.init(installation, gpu.type, index: gpu.index)
-    try DeviceCheck.run(on: self, checksMixedPrecision: gpu.hasBFloat16)
+    try DeviceCheck.run(on: self)
   }
 }

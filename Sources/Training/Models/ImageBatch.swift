@@ -54,15 +54,16 @@ package final class ImageBatch {
     let limits = networks.map { network in
       let allValues = network.layers.reduce(0) { $0 + Double($1.shape.count) }
       let valuesPerImage = 3 * network.peakValueCount + (needsGradients ? allValues : 0)
-      return min(Double(device.memorySize / 4) / (4 * valuesPerImage), maxValueCount / Double(network.inputShape.count))
+      let loadedCount = Double(max(network.inputShape.count, network.featureShape.count))
+      return min(Double(device.memorySize / 4) / (4 * valuesPerImage), maxValueCount / loadedCount)
     }
     return (0...4).map { maxSize >> $0 }.first { size in limits.allSatisfy { Double(size) <= $0 } } ?? minimum
   }
 
   package static let maxSize = 320
 
-  /// Limits the main memory of the batches that are loaded ahead: 160 color images of 224 x 224 pixels.
-  private static let maxValueCount = 25e6
+  /// Limits the pixels or features of a batch in main memory: 160 color images of 224 x 224 pixels.
+  package static let maxValueCount = 25e6
 
   /// Returns the images of the batch, each as a dataset of one image.
   package func images() throws -> [ImageDataset] {

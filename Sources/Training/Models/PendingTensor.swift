@@ -22,9 +22,12 @@ package struct PendingTensor {
   /// - Parameter sample: returns the values of the sample at a position. Called on the threads of the kernels.
   package init(stacking count: Int, of shape: Shape, sample: (Int) -> [Float]) {
     let batchShape = Shape([count] + shape.sizes)
-    let isForDevice = Prefetcher.isLoadingAhead || DefaultDevice.current != nil
+    let isOnDevice = DefaultDevice.current != nil
+    let isForDevice = isOnDevice || Prefetcher.isLoadingAhead
     let buffer = Buffer(uninitialized: batchShape.count)
-    let bytes = Threads.map(count) { position -> [UInt8]? in
+    // A device waits for a batch that was not loaded ahead, so that all free cores load it.
+    let threads = isOnDevice ? Prefetcher.forDefaultDevice.threads : Threads.count
+    let bytes = Threads.map(count, threads: threads) { position -> [UInt8]? in
       let values = sample(position)
       precondition(values.count == shape.count, "\(values.count) values cannot have the shape \(shape)")
       // Each thread writes another part of the buffer.

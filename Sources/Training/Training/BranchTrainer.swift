@@ -59,7 +59,8 @@ struct BranchTrainer {
       if trial.arm.isLinearProbe {
         try fitLinearProbe(to: training, validation: validation)
       } else {
-        let loop = loop(of: trial, on: images, input: training, usesMixedPrecision: usesMixedPrecision)
+        let isMixed = usesMixedPrecision && network.hasMixedLayers(after: training.layerIndex(in: network))
+        let loop = loop(of: trial, on: images, input: training, usesMixedPrecision: isMixed)
         try trainEpochs(in: loop, validation: validation)
       }
     }

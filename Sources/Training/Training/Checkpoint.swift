@@ -20,7 +20,7 @@ package struct Checkpoint {
     let trialID: String
 
     /// See `Trial.identity`. A checkpoint that was saved with other settings is never resumed. It is `nil` before
-    /// version 6.0, whose checkpoints are recognized by `trialID`.
+    /// version 6.0, whose identities are no longer computed, and whose trials may have been renamed.
     let trialIdentity: String?
 
     let trainingVersion: Int
@@ -107,7 +107,7 @@ package struct Checkpoint {
     }
     guard file.hasValidDigest else { throw error("the digest does not match the contents") }
     let metadata = try metadata(text)
-    guard metadata.trialIdentity.map({ $0 == trial.identity }) ?? (metadata.trialID == trial.id) else {
+    guard metadata.trialIdentity ?? trial.identity == trial.identity else {
       throw error("it belongs to another trial, \(metadata.trialID)")
     }
     if let reason = (0...trial.arm.epochs).error(for: metadata.epochs.count, of: "epochs") { throw error(reason) }

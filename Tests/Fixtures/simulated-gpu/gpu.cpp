@@ -468,6 +468,7 @@ void compute(const c10::OperatorHandle &op, torch::jit::Stack *stack) {
   const int kernels = arguments.kernelCount();
   // Tensor cores add in Float32. Most CPUs are also far faster that way.
   const bool isWidened = products.contains(schema.name()) && arguments.types().contains(at::kBFloat16);
+  TORCH_CHECK(!isWidened || !getenv("SIMULATED_BFLOAT16_FAULT"), "CUDA error: CUBLAS_STATUS_NOT_SUPPORTED");
   Operands operands;
   int64_t bytes = 0;
   auto argument = stack->end() - schema.arguments().size();

@@ -131,6 +131,16 @@ extension EndToEndTests {
       try expectSameTables(in: sandbox, hasPatientsBefore5: release != .version5)
     }
 
+    /// The identity is from `heatsweep describe` of version 5.0.
+    @Test func `trackers find their runs of version 5, also after the study has grown`() throws {
+      let sandbox = try Fixture.comparison.sandbox(of: .version5)
+      try sandbox.write(
+        sandbox.text("study.yaml").replacing("trials_per_arm: 3", with: "trials_per_arm: 4"), to: "study.yaml")
+      try sandbox.succeed("run", "study.yaml", "--output", "output")
+      let identity = "33d5cacf61ce147481327e8de880d36f664e3576e73d97c9e1bc3acb0a10b3b3"
+      #expect(try sandbox.run("describe", "output").output.contains(identity))
+    }
+
     @Test func `TensorBoard gets the worst-group accuracy of the tables, pooled over the folds`() throws {
       let sandbox = try Fixture.settings.sandbox(of: .version4)
       try sandbox.succeed("export", "output", "--format", "tensorboard")

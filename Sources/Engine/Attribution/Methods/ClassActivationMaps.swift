@@ -116,6 +116,4 @@ extension Network.Outputs {
   func gradients(of scores: Tensor, wrt tensors: [Tensor], isDifferentiable: Bool) -> [Tensor] {
     gradient(of: scores.sum(), wrt: tensors, isDifferentiable: isDifferentiable, constants: batchStatistics)
   }
-
-  package var predictedClasses: [Int] { logits.indicesOfRowMaxima.values.map { $0 % logits.shape[1] } }
 }

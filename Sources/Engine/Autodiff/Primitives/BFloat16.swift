@@ -54,8 +54,9 @@ extension Tensor {
     return converted === buffer ? self : Conversion().record(shape, converted, from: [self])
   }
 
-  /// The nearest numbers with 8 significant bits, by Veltkamp's splitting, which any device can compute.
+  /// The nearest numbers with 8 significant bits, as Float32. The CPU uses Veltkamp's splitting.
   package var roundedToBFloat16: Tensor {
+    guard buffer.device == nil else { return detached.converted(to: .bfloat16).converted(to: .float32) }
     let scaled = detached * 65537
     return scaled - (scaled - detached)
   }

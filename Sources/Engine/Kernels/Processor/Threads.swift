@@ -20,12 +20,12 @@ package enum Threads {
   }
 
   /// Returns the results of `transform` for `0..<count`, computed on the threads of the kernels.
-  package static func map<Result>(_ count: Int, _ transform: (Int) -> Result) -> [Result] {
+  package static func map<Result>(_ count: Int, threads: Int = Threads.count, _ transform: (Int) -> Result) -> [Result]
+  {
     withoutActuallyEscaping(transform) { transform in
       // The closure is safe to share, since it only reads what it captures, and all calls finish before this function
       // returns.
       nonisolated(unsafe) let transform = transform
-      let threads = Self.count
       return concurrentMap(count, threads: threads) { index in
         $share.withValue(max(threads / count, 1)) { transform(index) }
       }

@@ -4,6 +4,11 @@ import Kernels
 // What a forward pass does differently on a device, for which each operator costs the CPU some microseconds.
 
 extension Network {
+  /// Whether mixed precision changes a pass that begins with the output of a layer.
+  package func hasMixedLayers(after start: Int) -> Bool {
+    layers.prefix(headStartIndex).dropFirst(start + 1).contains(where: \.isProduct)
+  }
+
   /// Does for all layers at once what each would need operators for: converts weights to bfloat16, and copies the
   /// running statistics that batch normalization overwrites.
   /// - Parameter mixedEnd: see `Fusion.mixedEnd`.

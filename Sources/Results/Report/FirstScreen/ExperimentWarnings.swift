@@ -225,7 +225,9 @@ struct ExperimentWarnings {
     let conditions: KeyValuePairs<String, [[String]]> = [
       "training versions of heatsweep": [replicates.joined().map { "\($0.trainingVersion)" }],
       "builds of heatsweep": replicates.map { $0.compactMap(\.machine?.build) },
-      "precisions in training": replicates.map { $0.compactMap(\.precision?.rawValue) },
+      "precisions in training": replicates.map {
+        $0.compactMap(\.precision).flatMap { $0 == .both ? [.float32, .mixed] : [$0] }.map(\.rawValue)
+      },
       "kinds of processors": replicates.map {
         $0.compactMap(\.machine).map { $0.gpu == nil ? $0.instructionSet : "GPU" }
       },

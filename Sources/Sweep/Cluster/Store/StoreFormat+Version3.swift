@@ -1,8 +1,8 @@
 import SQLite
 
 extension StoreFormat {
-  /// The replacements in the JSON of studies and trials. They keep the keys sorted, so that an unchanged study file
-  /// gives the stored bytes: `startFrom` follows an arm's search space, and precedes its `sweep` if it has one.
+  /// The replacements in the JSON of studies and trials. `startFrom` follows an arm's search space, and precedes its
+  /// `sweep` if it has one.
   private static let changedKeys: KeyValuePairs<String, String> = [
     #""earlierStages":[],"#: "",
     #""omittedSearches":{},"#: "",

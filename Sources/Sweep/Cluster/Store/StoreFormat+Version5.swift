@@ -6,6 +6,8 @@ extension StoreFormat {
   static func migrateFromVersion5(_ database: Database) throws {
     try database.execute(
       """
+      ALTER TABLE trial ADD COLUMN former_identity TEXT;
+      UPDATE trial SET former_identity = identity;
       ALTER TABLE trial DROP COLUMN identity;
       UPDATE study SET resolved = CAST(json_set(CAST(resolved AS TEXT),
         '$.allowsMixedPrecision', json('false')) AS BLOB)

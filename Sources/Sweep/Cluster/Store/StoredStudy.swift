@@ -86,6 +86,7 @@ extension StoredTrial {
     domainsWithFailures = try [FailureDomain](json: row["failure_domains"]) ?? []
     if state != .done, let items: String = try row["epochs"] { epochs = [ReportedEpoch](json: "[\(items)]") ?? [] }
     searchState = try row["search_state"]
+    formerIdentity = try row["former_identity"]
     result = try row["result"]
     resultDigest = try row["digest"]
     acceptedAttempt = try row["accepted_attempt"]

@@ -9,9 +9,11 @@ extension StudyRun {
   /// A final trial thus follows its winner if the study grows, and is renamed with it.
   func matchTrials(in stored: StoredStudy) throws -> (trials: [Trial], matching: TrialMatching) {
     let storedStudy = try StudyDirectory.study(of: stored.header, in: directory)
-    // A trial that was left out may have settings that are no longer valid.
+    // A trial that was left out may have settings that are no longer valid, or an arm that only the edited study has.
     let old = parallelMap(stored.allTrials.count) {
-      (try? stored.decodedTrial(stored.allTrials[$0])).map(storedStudy.identity)
+      (try? stored.decodedTrial(stored.allTrials[$0])).map {
+        (storedStudy.arm(of: $0) == nil ? study : storedStudy).identity(of: $0)
+      }
     }
     let new = parallelMap(trials.count) { study.identity(of: trials[$0]) }
     let planned = TrialMatching(of: sweep.trials, in: stored, identities: (new, old))

@@ -46,7 +46,9 @@ private struct MemoryEstimate {
   init(of trial: Trial, maxFeatureBytes: Int) {
     let format = trial.experiment.source.format
     data = Self.bytesPerImage * trial.imageCount + Double(ImageSets.Source(of: trial).generatedBytes)
-    prefetched = 4 * Double((Prefetcher.maxThreads + 1) * trial.arm.batchSize * 3 * format.pixelsPerImage)
+    let inference = min(Double(ImageBatch.maxSize * 3 * format.pixelsPerImage), ImageBatch.maxValueCount)
+    let batch = max(Double(trial.arm.batchSize * 3 * format.pixelsPerImage), inference)
+    prefetched = 4 * Double(Prefetcher.maxThreads + 1) * batch
     for branch in trial.branches {
       let network = branch.networkForTraining
       let trained = Set(branch.arm.trainableLayers.parameterNames(of: network))

@@ -45,8 +45,8 @@ struct FeatureExtractor: Sendable {
 
   var batchCount: Int { (imageCount + batchSize - 1) / batchSize }
 
-  /// A part of the features, of at least 40 images, is computed by one worker while others compute the other parts.
-  var batchesPerPart: Int { max((39 + batchSize) / batchSize, (batchCount + Self.maxParts - 1) / Self.maxParts) }
+  /// A part of the features is computed by one worker while others compute the other parts.
+  var batchesPerPart: Int { max(4, (batchCount + Self.maxParts - 1) / Self.maxParts) }
 
   /// A file is open for each part.
   private static let maxParts = 64
@@ -106,7 +106,9 @@ struct FeatureExtractor: Sendable {
 
   func key(source: String, part: Int) -> String {
     var hash = BLAKE2b()
-    hash.update("heatsweep features 4\n\(source) \(shape) \(imageCount) \(batchSize)\n\(self.source.name) \(part)\n")
+    hash.update("heatsweep features 4\n\(source) \(shape) \(imageCount)\n\(self.source.name) \(part)\n")
+    // On a device, the images of a part depend on its memory.
+    if device != nil { hash.update("\(batchSize)") }
     return hash.hexDigest
   }
 }

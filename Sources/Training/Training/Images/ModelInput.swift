@@ -76,6 +76,11 @@ package struct ModelInput {
     return Tensor([images.count, rows.count / images.count], rows)
   }
 
+  /// Returns the index of the layer whose outputs these are.
+  func layerIndex(in network: Network) -> Int {
+    features.map { $0.areHeadInputs ? network.headInputIndex : network.featureLayerIndex } ?? Network.imagesIndex
+  }
+
   /// The number of versions that each image has, one after the other; more than 1 if changed images are stored.
   var versionCount: Int { (features?.count ?? images.count) / images.count }
 }
