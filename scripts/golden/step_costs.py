@@ -67,7 +67,8 @@ def cost(name: str, has_heatmap: bool, is_mixed: bool) -> dict[str, Any]:
                 logits = torch.func.functional_call(model, weights, images).float()
             loss = functional.cross_entropy(logits, labels)
             if has_heatmap:
-                gradient = torch.autograd.grad(logits.gather(1, labels[:, None]).sum(), outputs[0], create_graph=True)[0]
+                score = logits.gather(1, labels[:, None]).sum()
+                gradient = torch.autograd.grad(score, outputs[0], create_graph=True)[0]
                 products = gradient.float() * outputs[0].float()
                 heat = (products[:, 1:].sum(2) if is_transformer else products.sum(1).flatten(1)).relu()
                 loss = loss + (heat / (heat.amax(1, True) + 1e-8) * outside).mean()

@@ -18,7 +18,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-# The first version that heatsweep supports, and the latest release. It is fixed, so that a new one cannot fail a commit.
+# The first version that heatsweep supports, and the latest release. It is fixed, so that a new one fails no commit.
 VERSIONS = {"oldest": "2.10", "newest": "2.16"}
 TORCH_FILES = r"torch/(include/.*|version\.py|lib/lib(c10|torch_cpu|gomp|gfortran|openblas|arm_compute\w*)[-.].*)"
 NVIDIA_FILES = r".*/lib(cudart|cupti)\.so\.\d+"

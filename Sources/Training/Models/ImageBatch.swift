@@ -45,8 +45,8 @@ package final class ImageBatch {
     ranges(count, size: size(for: networks.map(\.network)))
   }
 
-  /// Returns the number of images that some networks get at a time. On a device, each batch costs a wait, and small ones
-  /// leave most of it idle. So a batch takes up to a quarter of its memory, which several workers may share.
+  /// Returns the number of images that some networks get at a time. On a device, each batch costs a wait, and small
+  /// ones leave most of it idle. So a batch takes up to a quarter of its memory, which several workers may share.
   /// - Parameter minimum: the result on the CPU.
   /// - Returns: the minimum, or a divisor of `maxSize`.
   package static func size(for networks: [Network], needsGradients: Bool = false, minimum: Int = size) -> Int {

@@ -8,9 +8,9 @@ extension LBFGS {
 
   /// Minimizes a positive function of a vector.
   ///
-  /// A line search would wait for a device after each evaluation. There, decisions are factors of 0 or 1 instead: a step
-  /// that fails Armijo's condition is not taken, and shortens the next one. Its change of the gradient still enters the
-  /// history, since the function is convex.
+  /// A line search would wait for a device after each evaluation. There, decisions are factors of 0 or 1 instead: a
+  /// step that fails Armijo's condition is not taken, and shortens the next one. Its change of the gradient still
+  /// enters the history, since the function is convex.
   static func minimum(
     from start: Tensor, maxIterations: Int, of function: (Tensor) -> (value: Tensor, gradient: Tensor)
   ) -> Tensor {

@@ -1,6 +1,6 @@
 import Kernels
 
-/// Computes a function with a single operator if the operands are on a device that has one, and otherwise by `composed`.
+/// Computes a function with one operator if the operands are on a device that has one, and otherwise by `composed`.
 /// Second derivatives are always those of `composed`, as in MLX's `fast` functions.
 /// - Parameter composed: the same function of the operands. Its result has the shape of the first one.
 package func fused(_ function: FusedFunction, _ operands: [Tensor], composed: @escaping ([Tensor]) -> Tensor) -> Tensor
