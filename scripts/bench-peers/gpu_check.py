@@ -113,7 +113,7 @@ class Study(Command):
                 self.part.log(f"{file}:\n{file.read_text(errors='replace')}")
         self.trials = table_of(self.output / "results.csv")
         for trial in self.trials:
-            pattern = r"trial_id|state|attempts|exclusion_reason|training_precision|test_accuracy|worker_device|\w+_seconds"
+            pattern = r"trial_id|state|attempts|exclusion_reason|test_accuracy|worker_device|\w+_(precision|seconds)"
             self.part.log(" ".join(f"{key}={value}" for key, value in trial.items() if re.fullmatch(pattern, key)))
         require({trial["state"] for trial in self.trials} == {"done"}, "not all trials are done")
         devices = {trial["worker_device"] for trial in self.trials}
