@@ -20,6 +20,9 @@ struct OODDetectorFitting {
     min(max(features.count, sampleSizes.lowerBound), sampleSizes.upperBound)
   }
 
+  /// The number of images that go through the network between two checks for cancellation.
+  private static let imagesPerCheck = 4 * ImageBatch.size
+
   /// Returns `nil` if there are too few patients, or if the network has no features.
   /// - Throws: `CancellationError`.
   func detector(for model: TrainedModel) throws -> OODDetector? {
@@ -55,7 +58,8 @@ struct OODDetectorFitting {
       let firstPatient = split == .training ? 0 : sets.training.count
       let chosen = chosenImages(of: sets[split], maxCount: maxCount)
       for range in ImageBatch.ranges(chosen.count, for: model.networks) {
-        if range.lowerBound > 0, features.progress.isCancelled() { throw CancellationError() }
+        let isCheckDue = range.upperBound / Self.imagesPerCheck > range.lowerBound / Self.imagesPerCheck
+        if isCheckDue, features.progress.isCancelled() { throw CancellationError() }
         let batch = input.batch(chosen[range].map(\.image))
         let observations = try withExtendedLifetime(batch) {
           try OODDetector.Observation.all(in: model.firstInput(batch), of: source, by: network)
