@@ -319,7 +319,7 @@ let tests: [Target] = [
     resources: [.copy("Golden")]),
   .testTarget(
     name: "AttributionTests",
-    dependencies: ["Attribution", "Autodiff", "Kernels", "Networks", "Randomness", "TestKit"],
+    dependencies: ["Attribution", "Autodiff", "Kernels", "Networks", "PyTorch", "Randomness", "TestKit"],
     resources: [.copy("Golden")]),
   .testTarget(
     name: "ModelExchangeTests",

@@ -1,6 +1,7 @@
 import Attribution
 import Foundation
 import Kernels
+import PyTorch
 import TestKit
 import Testing
 
@@ -44,6 +45,13 @@ import Testing
 @Suite(.integration(if: TestDevice.installation != nil, "needs PyTorch")) struct PyTorchCheckTests {
   @Test func `PyTorch agrees with the CPU`() throws {
     let device = try #require(try TestDevice.torch())
+    try DeviceCheck.run(on: device)
+    try DeviceCheck.runStep(on: device, usesMixedPrecision: true)
+  }
+
+  /// It has other operators for attention than a GPU.
+  @Test func `PyTorch's CPU agrees too`() throws {
+    let device = try TorchDevice(#require(TestDevice.installation), .cpu)
     try DeviceCheck.run(on: device)
     try DeviceCheck.runStep(on: device, usesMixedPrecision: true)
   }
