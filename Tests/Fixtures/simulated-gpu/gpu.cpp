@@ -486,6 +486,8 @@ void compute(const c10::OperatorHandle &op, torch::jit::Stack *stack) {
   if (operands.gpu < 0) operands.gpu = Memory::gpu;
   GPU &gpu = GPU::at(operands.gpu);
   gpu.requireWorking();
+  // PyTorch 2.10 releases the arguments before it has copied those that are results too.
+  const torch::jit::Stack retained = *stack;
   op.callBoxed(stack);
   for (auto result = stack->end() - schema.returns().size(); result != stack->end(); ++result) {
     *result = replacingTensors(*result, [&](const at::Tensor &tensor) {

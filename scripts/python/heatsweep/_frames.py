@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 # Names are text even if they look like numbers, as the class "1" and the patient "007" do.
 TEXT = re.compile(
     r"trial_id|experiment|arm|match_id|test_set|split|file|patient|group|site|label|class|predicted|patient_predicted"
-    r"|column_.*|state|exclusion_reason|robustness_unreliability|image_digest"
+    r"|column_.*|state|exclusion_reason|robustness_unreliability|image_digest|training_precision"
     r"|worker|worker_(device|cpu|instruction_set|build)")
 
 INTEGERS = re.compile(
