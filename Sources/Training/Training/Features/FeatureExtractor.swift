@@ -11,7 +11,12 @@ import Studies
 /// Computes the outputs of a network's frozen layers, called features. The rounding of an image's features may depend
 /// on its batch, so each batch is a fixed range of the source. In Float32, the CPU pads the last one to the same size.
 struct FeatureExtractor: Sendable {
+  private static let minBatchSize = 10
+
   let batchSize: Int
+
+  /// The size for features that are not stored. It shrinks if the device has since run out of memory.
+  var currentBatchSize: Int { device?.memorySize == 0 ? Self.minBatchSize : batchSize }
 
   private let network: Network
   private let weights: [(name: String, value: Value)]
@@ -24,7 +29,7 @@ struct FeatureExtractor: Sendable {
 
   /// - Parameter layer: the index of the layer whose outputs are computed.
   init(network: Network, parameters: Parameters, source: FeatureSource, layer: Int) {
-    batchSize = ImageBatch.size(for: [network], minimum: 10)
+    batchSize = ImageBatch.size(for: [network], minimum: Self.minBatchSize)
     self.layer = layer
     self.network = network
     self.source = source

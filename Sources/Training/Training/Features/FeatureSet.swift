@@ -72,7 +72,7 @@ package final class FeatureSet: Sendable {
         try files[file].read(into: bytes, at: 4 * size * position)
       }
     case .none(let extractor):
-      let ranges = ImageBatch.ranges(indices.count, size: extractor.batchSize)
+      let ranges = ImageBatch.ranges(indices.count, size: extractor.currentBatchSize)
       // A linear probe requests all images at once, whose inputs would not fit into memory.
       let loaded = try ranges.prefix(Self.maxLoadedBatches).map { try extractor.load(Array(indices[$0])) }
       return PendingTensor {
