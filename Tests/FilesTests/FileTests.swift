@@ -24,6 +24,28 @@ import Testing
     #expect(blake2b(Data("abc".utf8)) == "bddd813c634239723171ef3fee98579b94964e3bb1cb3e427262c8c068d52319")
   }
 
+  @Test func `writing removes the temporary files of killed processes, and no others`() throws {
+    try inTemporaryDirectory { directory in
+      let abandoned = TemporaryFile.path(for: directory.appending(path: "model").path)
+      try URL(filePath: "\(abandoned).d/weights").makeDirectory()
+      for path in [abandoned, directory.path + "/.mine.partial"] { try Data().write(to: URL(filePath: path)) }
+      try DurableFile.write(to: directory.path + "/slow") { _ in
+        try DurableFiles().write(Data(), to: directory.path + "/quick")
+        try DurableFile.write(Data(), to: directory.path + "/quick")
+      }
+      let names = try FileManager.default.contentsOfDirectory(atPath: directory.path)
+      #expect(names.sorted() == [".mine.partial", "quick", "slow"])
+    }
+  }
+
+  @Test func `threads that write into one directory keep each other's files`() throws {
+    try inTemporaryDirectory { directory in
+      DispatchQueue.concurrentPerform(iterations: 400) { number in
+        #expect(throws: Never.self) { try DurableFile.write(Data(), to: "\(directory.path)/\(number % 8)") }
+      }
+    }
+  }
+
   @Test func `writing replaces the whole file`() throws {
     try inTemporaryDirectory { directory in
       let file = directory.appendingPathComponent("file")

@@ -101,8 +101,51 @@ import TrialResults
     let report = study.report()
     #expect(!report.experiment.hasValues(.robustAccuracy))
     #expect(!ResultsTable(report.analysis.records).header.contains("robust_accuracy"))
-    #expect(report.verdicts == [.undecided(.unreliableMasks)] && report.choice?.arm == "arm1")
+    #expect(report.verdicts == [.undecided(.unreliableMasks)] && report.choice?.arm == "arm0")
+    #expect(report.firstScreen.table.caption.contains("on unedited images, “arm1” is worse, with"))
     report.checkFirstScreen()
+  }
+
+  /// The truth is known from the skills: 1 gives an accuracy of 69 %, and 5 one of 99 %.
+  @Test(arguments: 1...(isThorough ? 400 : 40))
+  func `far worse arm is used only if it resists a shortcut or was named, and then with its cost`(seed: Int) {
+    var random = SyntheticStudy.Noise(state: UInt64(seed) &* 0x9E37_79B9_7F4A_7C15)
+    let (hasMasks, hasFolds, hasOneModel) = (random.uniform() < 0.7, random.uniform() < 0.5, random.uniform() < 0.3)
+    let (resists, hasWrongMasks, isNamed) = (random.uniform() < 0.5, random.uniform() < 0.5, random.uniform() < 0.25)
+    var study = mitigated(
+      .init(
+        skills: [5, 1], foldCount: hasFolds ? 5 : nil, trials: hasOneModel && !hasFolds ? 1 : 5, hasMasks: hasMasks,
+        swaps: [[1, resists ? 0 : 0.6875], [0.6875, 0.6875]], seed: UInt64(seed)))
+    if hasWrongMasks { study.records[0].result?.test?.setRobustAccuracy(nil, obstacle: .missedShortcut) }
+    if isNamed { study.study.experiments[0].arms[1].mitigations[0].ignored = Ignored(["framing"]) }
+    let report = study.report()
+    let isUsed = report.choice?.arm == "arm1"
+    if isNamed || !resists || hasWrongMasks { #expect(isUsed == isNamed) }
+    #expect(report.finding.contains("On unedited images, “arm1” is worse, with") == isUsed, "\(report.finding)")
+    report.checkFirstScreen()
+  }
+
+  @Test func `retired arm is not used, and the finding speaks of the one that is`() {
+    var study = PatientStudy(.init(skills: [2, 2, 5], hasMasks: false))
+    for arm in 1...2 { study.study.experiments[0].arms[arm].mitigations[0].ignored = Ignored(["\(arm)"]) }
+    for (retired, used) in [([], "arm2"), (["arm2"], "arm1"), (["arm1", "arm2"], "arm0")] {
+      study.study.experiments[0].retiredArms = retired
+      let report = study.report()
+      #expect(report.choice?.arm == used && report.finding.contains("“\(used)”"), "\(report.finding)")
+      #expect(retired.allSatisfy { !report.finding.contains($0) }, "\(report.finding)")
+    }
+  }
+
+  @Test(arguments: [1, 5]) func `arm that loses on any external test set needs the user's word`(trials: Int) throws {
+    var study = mitigated(.init(skills: [2, 2], externalSkills: [[2, 2]], trials: trials))
+    #expect(study.report().objections.isEmpty)
+    study.addExternalTest("clinic", [4, 0.5])
+    study.addExternalTest("ward", [2, 2])
+    let report = study.report()
+    let objection = try #require(report.objections.first)
+    #expect(report.choice?.arm == "arm1" && objection.arms == ["arm0", "arm1"])
+    #expect(objection.text.contains(/on “clinic”, with 6\d\.\d\s% against (99|100)\.\d\s%/), "\(objection.text)")
+    #expect(report.firstScreen.table.caption.contains(objection.text))
   }
 
   @Test func `arm that guesses is not chosen, although no shortcut misleads it`() {

@@ -132,7 +132,8 @@ import TrialTestKit
     let table = later.directory.url.appending(path: "images.csv")
     try Data(("image,label,patient\n" + rows.joined()).utf8).write(to: table)
     let external = try ExternalImages(
-      ExternalDataset(path: table.path), for: folder.study("").experiments[0], datasets: DatasetStore(), warn: { _ in })
+      ExternalDataset(path: table.path), for: folder.study("").experiments[0], testImages: .init(),
+      datasets: DatasetStore(), warn: { _ in })
     withExtendedLifetime((folder, later)) {}
     #expect(external.includedImages == Array(30..<40))
     let reason = /are taken for the same people.* They are P010,/

@@ -107,7 +107,8 @@ extension EndToEndTests {
       try Data("[".utf8).write(to: sandbox.file("concepts.json"))
       try run("report output")
       #expect(
-        try text("report.html").contains("The concepts are missing") && !text("report.html").contains("are unknown"))
+        try text("report.html").contains("lacks the search for concepts")
+          && !text("report.html").contains("are unknown"))
       #expect(
         try run("\(command) --ignore framing").contains(
           "this arm does not ignore 1; for all, run with --ignore 1,framing"))
@@ -248,8 +249,10 @@ extension EndToEndTests {
 
     @Test func `study without DINOv2 runs and says so, unless it names a concept`() throws {
       try writeStudy(arms: ", {name: zoomed, mitigation: {ignore: framing}}")
-      #expect(try run("run study.yaml --output output").contains("warning: the report has no concepts"))
-      #expect(try text("report.html").contains("The concepts are missing"))
+      let screen = try run("run study.yaml --output output")
+      #expect(screen.contains("warning: the report has no concepts") && !screen.contains("swap_test"), "\(screen)")
+      #expect(screen.contains("Some tests have not run.") && screen.contains("lacks the search for concepts"))
+      #expect(try text("summary.json").contains(/"kind" ?: ?"missing"/))
       #expect(try sandbox.results().count == 2)
       try writeStudy(arms: ", {name: named, mitigation: {ignore: [1]}}")
       try expectSingleLineError(
@@ -265,6 +268,59 @@ extension EndToEndTests {
     func `what cannot be ignored is refused`(mitigation: String, fields: String, message: String) throws {
       try writeStudy(arms: ", {name: named, mitigation: \(mitigation)}", fields: fields)
       try expectSingleLineError(try sandbox.start(["check", "study.yaml"]), [message])
+    }
+
+    @Test func `tests that a kill has cut off are named, with the command that adds them`() throws {
+      try CrossedScans(countsPerClass: [("train", 100)]).write(to: sandbox.root.appending(path: "plain"))
+      try run("run plain/train --model compact --epochs 10 --patients none --trials 1 --output output")
+      try FileManager.default.removeItem(at: sandbox.file("edits.json"))
+      let screen = try run("status output")
+      #expect(screen.contains("and tests on edited images."), "\(screen)")
+      #expect(screen.contains("add the missing tests: heatsweep run output"), "\(screen)")
+      #expect(try !run("run output").contains("tests on edited images"))
+    }
+
+    @Test func `the last list that was named decides the arm`() throws {
+      let command = "run scans --model compact --epochs 1 --patients none --trials 1 --output output"
+      let steps = [
+        (" --ignore framing", "ignore_framing"), (" --ignore none", "baseline"), ("", "baseline"),
+        (" --ignore framing", "ignore_framing"),
+      ]
+      for (option, arm) in steps {
+        let screen = try run(command + option)
+        #expect(screen.contains("* \(arm) "), "\(option): \(screen)")
+      }
+      #expect(try sandbox.results().values.map { $0["attempts"] } == ["1", "1"])
+      try expectSingleLineError(try sandbox.start(["run", "scans", "--ignore", "none,1"]), ["or only none"], code: 64)
+    }
+
+    @Test func `second command is told that the directory is in use, and leaves the study file alone`() throws {
+      let command = "run scans --model compact --epochs 1 --patients none --trials 1 --output output"
+      try run(command)
+      let first = try sandbox.start(command.components(separatedBy: " ") + ["--ignore", "framing"])
+      try eventually("the arm is written") { sandbox.text("scans.yaml").contains("ignore_framing") }
+      first.signal(SIGSTOP)
+      let second = try sandbox.start(command.components(separatedBy: " ") + ["--ignore", "border"])
+      try expectSingleLineError(second, ["is using this directory"])
+      first.signal(SIGCONT)
+      #expect(try first.waitForExit() == 0 && !sandbox.text("scans.yaml").contains("name: center"))
+    }
+
+    @Test(.enabled(if: hasPatchWeights, "downloading facebook/dinov2-small failed"))
+    func `study is stopped while it looks for concepts before its trials`() throws {
+      try sandbox.linkWeights()
+      try writeStudy(arms: ", {name: named, mitigation: {ignore: 1}}")
+      let first = try sandbox.start(["run", "study.yaml", "--output", "output"])
+      try eventually("the search begins") { first.errors.contains("Looking for concepts") }
+      first.signal(SIGSTOP)
+      let stop = try sandbox.start(["stop", "output"])
+      try eventually("the request is written") {
+        try !stop.isRunning
+          || FileManager.default.contentsOfDirectory(atPath: sandbox.output.path).contains { $0.hasPrefix(".request-") }
+      }
+      first.signal(SIGCONT)
+      #expect(try first.waitForExit() == 130 && !sandbox.exists("study.sqlite"), "\(first.errors)")
+      #expect(try stop.waitForExit() == 0, "\(stop.errors)")
     }
 
     @Test func `folder with an arm of the center can get masks`() throws {

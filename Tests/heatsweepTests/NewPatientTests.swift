@@ -360,25 +360,52 @@ extension EndToEndTests {
       #expect(names == ["test/images.csv", "b/test/images.csv"])
     }
 
-    @Test func `test set replaces an earlier one with mostly the same images`() throws {
+    @Test func `test set replaces an earlier one only if that has moved`() throws {
       let scans = GeneratedScans()
       try runStudy(scans, count: 24)
-      try scans.write(100..<112, to: url("hospital"), hasMasks: false)
-      try sandbox.succeed("test", "output", "hospital/images.csv")
-      // The set has moved, has lost and gained two images, and has other labels.
-      try GeneratedScans(classes: ["malignant", "benign"]).write(102..<114, to: url("archive"), hasMasks: false)
-      let errors = try sandbox.succeed("test", "output", "archive/images.csv").errors
-      #expect(errors.contains("replaces the test set 'hospital/images.csv'"), "\(errors)")
-      try scans.write(102..<106, to: url("ward"), hasMasks: false)
-      try sandbox.succeed("test", "output", "ward/images.csv")
-      #expect(
-        try StudyDirectory(sandbox.output).externalTests.map(\.name) == ["archive/images.csv", "ward/images.csv"])
+      // The same set elsewhere, most of it, and the labels of another reader.
+      let others = GeneratedScans(classes: ["malignant", "benign"])
+      let sets = [("old", scans, 112), ("hospital", scans, 112), ("ward", scans, 110), ("reader", others, 112)]
+      for (name, scans, end) in sets {
+        try scans.write(100..<end, to: url(name), hasMasks: false)
+        try sandbox.succeed("test", "output", "\(name)/images.csv")
+      }
+      let names = try StudyDirectory(sandbox.output).externalTests.map(\.name)
+      #expect(names == ["hospital", "ward", "reader"].map { "\($0)/images.csv" })
 
       // The test sets of a study file do not replace each other.
       try sandbox.runStudy(
         data: "table: scans/images.csv", arms: "{name: plain}",
-        settings: "\(Self.frozen)\nexternal: [hospital/images.csv, archive/images.csv]", into: "both")
+        settings: "\(Self.frozen)\nexternal: [hospital/images.csv, old/images.csv]", into: "both")
       #expect(try StudyDirectory(sandbox.root.appending(path: "both")).externalTests.count == 2)
+    }
+
+    @Test(arguments: [true, false]) func `no image of a study counts as external`(areImagesThere: Bool) throws {
+      let scans = GeneratedScans()
+      try runStudy(scans, count: 24)
+      // Other names do not hide the study's own images.
+      let rows = try scans.write(0..<36, to: url("mixed"), hasMasks: false).map { [$0[0], $0[1], "other \($0[2])"] }
+      try scans.writeTable(rows, to: url("mixed/images.csv"), hasMasks: false)
+      for folder in areImagesThere ? [] : ["scans", "cache"] { try FileManager.default.removeItem(at: url(folder)) }
+      try sandbox.succeed("test", "output", "mixed/images.csv")
+      let counts = try StudyDirectory(sandbox.output).externalTests.map(\.imageCounts)
+      #expect(counts == [["benign": 6, "malignant": 6]])
+    }
+
+    @Test func `predict and export ask for an arm once the default one has lost on external images`() throws {
+      try GeneratedScans().write(0..<60, to: url("scans"), hasMasks: false)
+      try sandbox.runStudy(
+        data: "table: scans/images.csv",
+        arms: "\(Self.learner), {name: blind, epochs: 1, model: {layers: [conv 1x1x2, global average, dense 2]}}",
+        settings: "trials_per_arm: 1")
+      try GeneratedScans(classes: ["malignant", "benign"]).write(100..<160, to: url("clinic"), hasMasks: false)
+      try sandbox.succeed("export", "output", "--output", "before.heatsweep")
+      try sandbox.succeed("test", "output", "clinic/images.csv")
+      for command in [["predict", "output", "clinic/benign"], ["export", "output", "--output", "after.heatsweep"]] {
+        let texts = ["“plain” is worse than “blind” on “clinic/images.csv”, with ", "--arm blind or --arm plain"]
+        try expectSingleLineError(try sandbox.start(command), texts)
+        #expect(try sandbox.start(command + ["--arm", "plain"]).waitForExit() == 0)
+      }
     }
 
     @Test func `folder names its study by its path`() throws {

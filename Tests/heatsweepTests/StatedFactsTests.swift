@@ -36,7 +36,8 @@ extension EndToEndTests {
     @Test func `test and predict take the patients from DICOM headers`() throws {
       try run()
       let test = try sandbox.succeed("test", "output", "later")
-      #expect(test.errors.contains("40 of 48 images do not count: training patients have the same"), "\(test.errors)")
+      #expect(
+        test.errors.contains("40 of 48 images do not count: patients of the study have the same"), "\(test.errors)")
       let renamed = try sandbox.succeed("test", "output", "later", "--patients", "{patient}.dcm")
       #expect(renamed.errors.contains("40 of 48 images do not count"), "\(renamed.errors)")
       try sandbox.succeed("export", "output", "--with-image-hashes", "--output", "model.heatsweep")

@@ -1,4 +1,5 @@
 import Datasets
+import Files
 import Foundation
 import Images
 import Models
@@ -75,6 +76,11 @@ extension EndToEndTests {
       }
       #expect(thresholds[1] < thresholds[0] && thresholds[1] > 0.77 * thresholds[0], "no exact probability of an image")
 
+      // Another model's hashes do not pass for those of a shared file.
+      try FileManager.default.removeItem(at: sandbox.root.appending(path: "first.heatsweep.private"))
+      try FileManager.default.moveItem(
+        at: sandbox.root.appending(path: "first.safetensors.private"),
+        to: sandbox.root.appending(path: "first.heatsweep.private"))
       let notice = "Training images among these cannot be left out"
       #expect(try sandbox.succeed("test", "first.heatsweep", "renamed").errors.contains(notice))
       #expect(try !sandbox.succeed("test", "first", "new").errors.contains(notice))
@@ -97,7 +103,14 @@ extension EndToEndTests {
         try run.waitForExit() == 1 && run.errors.contains("learned from patients with the names"), "\(run.errors)")
     }
 
-    @Test func `training images of a model are named among later test images`() throws {
+    @Test(arguments: [[], ["--with-image-hashes"]])
+    func `training images of a model are named among later test images`(options: [String]) throws {
+      func export(_ study: String, to file: String) throws {
+        try #require(try sandbox.start(["export", study, "--output", file] + options).waitForExit() == 0)
+        let mode = sandbox.root.appending(path: "\(file).private").fileStatus.map { $0.st_mode & 0o777 }
+        #expect(mode == (options.isEmpty ? 0o600 : nil))
+      }
+
       _ = try text(of: "run", "first", start: Self.layers, data: "table: old/images.csv")
       let first = try StudyDirectory(sandbox.root.appending(path: "first"))
       let counts = first.study.experiments[0].images
@@ -105,7 +118,7 @@ extension EndToEndTests {
       let leak = "have learned from \(trainingCount) of the 20 test images."
       let files = ["first.heatsweep", "first.safetensors"]
       for file in files {
-        try sandbox.succeed("export", "first", "--output", file, "--with-image-hashes")
+        try export("first", to: file)
       }
       try sandbox.succeed("export", "first", "--output", "first.onnx")
       let secrets = try secrets(of: first)
@@ -128,7 +141,7 @@ extension EndToEndTests {
       let external = try sandbox.succeed("test", "second", "renamed")
       #expect(external.errors.contains("\(trainingCount) of 20 images do not count"), "\(external.errors)")
 
-      try sandbox.succeed("export", "second", "--output", "second.heatsweep", "--with-image-hashes")
+      try export("second", to: "second.heatsweep")
       let data = "folder: old, patients: none, split: {folds: 3}"
       _ = try text(of: "check", "third", start: "model: second.heatsweep", data: data)
       let third = try sandbox.run("run", "third.yaml", "--output", "output")

@@ -14,6 +14,9 @@ package struct CacheSettings {
   /// The limit that the user has set, in GB; `nil` for the default.
   package let explicitLimit: Double?
 
+  /// The directory whose entries are used too.
+  private var inherited: URL?
+
   package init(path: String?, limit: Double?) {
     // An empty path usually comes from a shell variable that is not set.
     self.path = path == "" ? nil : path
@@ -28,6 +31,16 @@ package struct CacheSettings {
   var directory: URL? {
     guard limitInGB > 0 else { return nil }
     return path.map { URL(filePath: $0) } ?? UserDirectory.cache()
+  }
+
+  /// Returns settings that add entries only to a folder which goes with the workers of a coordinator; `nil` if there is
+  /// no cache.
+  package func forWorkers(ofCoordinatorAt address: String) -> (settings: CacheSettings, folder: WorkerCache)? {
+    guard let directory else { return nil }
+    let folder = WorkerCache(in: directory, forCoordinatorAt: address)
+    var settings = CacheSettings(path: folder.url.path, limit: explicitLimit)
+    settings.inherited = directory
+    return (settings, folder)
   }
 
   /// Throws `UsageError` if the limit is out of range.
@@ -98,6 +111,8 @@ package struct CacheSettings {
     let names: [CacheDirectory.Kind: String] = [.images: "datasets", .features: "features", .data: "received"]
     guard let directory, let url = names[kind].flatMap({ directory.perUserFolder($0, warn: warn) }) else { return nil }
     let others = names.filter { $0.key != kind }.compactMap { directory.perUserFolder($0.value) { _ in } }
-    return CacheDirectory(url: url, kind: kind, maxBytes: maxFeatureBytes, otherFolders: others, warn: warn)
+    var folder = CacheDirectory(url: url, kind: kind, maxBytes: maxFeatureBytes, otherFolders: others, warn: warn)
+    folder.inherited = names[kind].flatMap { inherited?.perUserFolder($0) { _ in } }
+    return folder
   }
 }

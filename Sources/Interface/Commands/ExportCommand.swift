@@ -49,8 +49,8 @@ struct ExportCommand: ParsableCommand {
 
   @Flag(
     help: """
-      Add the hashes of the training images and patients to a .heatsweep or safetensors file, so that 'test' can \
-      leave them out. Whoever has an image or an ID can then tell whether the model was trained on it.
+      Put the hashes of the training images and patients into a .heatsweep or safetensors file, instead of a .private \
+      file beside it. Whoever has an image or an ID can then tell whether the model was trained on it.
       """)
   var withImageHashes = false
 

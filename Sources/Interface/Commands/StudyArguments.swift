@@ -25,6 +25,8 @@ struct StudyArgument: ParsableArguments {
     _ launch: LaunchConfiguration, subset: SubsetOptions, folder: FolderOptions, versionOption: TrainingVersionOption,
     output: String?
   ) throws {
+    // Another command must not change the study between the reading of its arms and the start of this run.
+    let claim = try source.previousOutput(output, draft: folder.options).flatMap { try DirectoryClaim($0, for: launch) }
     let datasets = launch.options.cache.makeDatasetStore()
     let wholeFile = try source.loadOrCreateFile(draft: folder.options, output: output, datasets: datasets)
     let file = try wholeFile.subset(trials: subset.trials, images: subset.images)
@@ -33,7 +35,7 @@ struct StudyArgument: ParsableArguments {
     let session = try StudySession(
       studyRun: source.resolvingConcepts(of: studyRun, file: file, launch: launch), launch: launch,
       allowsMixedTrainingVersions: versionOption.mixTrainingVersions)
-    try session.start()
+    try session.start(releasing: claim)
   }
 }
 
@@ -70,12 +72,14 @@ struct FolderOptions: ParsableArguments {
     help: .value(
       "list",
       """
-      Add an arm that ignores these shortcuts: numbers of the report's concepts, 'framing' or 'border', such as 1,3.
+      Add an arm that ignores these shortcuts: numbers of the report's concepts, 'framing' or 'border', such as 1,3. \
+      It replaces the arms of earlier lists in 'predict' and 'export', as 'none' does.
       """))
   var ignore: [String] = []
 
   private var named: [String] {
-    ignore.flatMap { $0.components(separatedBy: ",") }.map { $0.trimmingCharacters(in: .whitespaces) }
+    let names = ignore.flatMap { $0.components(separatedBy: ",") }.map { $0.trimmingCharacters(in: .whitespaces) }
+    return names == ["none"] ? [] : names
   }
 
   /// The names besides `border`, which has an arm of its own.
@@ -85,7 +89,7 @@ struct FolderOptions: ParsableArguments {
     if !paired.isEmpty, Ignored(paired) == nil {
       throw ValidationError(
         """
-        --ignore: expected numbers from 1 to \(Concept.numbers.upperBound), framing or border, found \
+        --ignore: expected numbers from 1 to \(Concept.numbers.upperBound), framing or border, or only none, found \
         '\(ignore.joined(separator: ","))'
         """)
     }
@@ -108,6 +112,7 @@ struct FolderOptions: ParsableArguments {
       model: model, epochs: epochs, counterexamples: counterexamples, patients: patients ?? .unstated)
     options.ignored = [Ignored(paired)].compactMap(\.self)
     options.ignoresBorder = named.count > paired.count
+    options.retiredArms = ignore.isEmpty ? nil : []
     return options
   }
 }

@@ -1,3 +1,4 @@
+import Application
 import ArgumentParser
 import Cluster
 import Coordination
@@ -15,7 +16,8 @@ struct WorkerCommand: ParsableCommand {
     commandName: "worker", abstract: "Run trials assigned by a coordinator.",
     discussion: """
       Waits up to ten minutes for the coordinator and its output directory. Exits when the study is finished. On \
-      SIGTERM or Ctrl-C, saves a checkpoint and returns the trial to the coordinator.
+      SIGTERM or Ctrl-C, saves a checkpoint and returns the trial to the coordinator. The last worker of a study \
+      that uses a cache removes what the workers have added to it.
 
       Exit codes: 0 study finished, or stopped by a signal; 1 error; 69 its GPU has failed; 75 no contact with the \
       coordinator for ten minutes.
@@ -72,7 +74,10 @@ struct WorkerCommand: ParsableCommand {
     Threads.setCount(threads)
     // A launcher starts no workers during a pause.
     if identity == nil { waitForEndOfPause() }
-    let (exit, signal) = try work()
+    // A launcher removes the files of its workers, and those of a pod go with it.
+    let own = identity == nil && !isPod ? cache.settings.forWorkers(ofCoordinatorAt: connect) : nil
+    defer { own?.folder.leave() }
+    let (exit, signal) = try work(cache: own?.settings ?? cache.settings)
     // By now, the worker is released, so that its socket has sent the last message.
     if let signal {
       // A launcher recognizes by the signal that the coordinator still needs the worker.
@@ -95,11 +100,11 @@ struct WorkerCommand: ParsableCommand {
 
   /// Runs a worker. Throws an exit code for its launcher if the worker has failed or should be restarted.
   /// - Returns: why the worker has ended, and the signal that has stopped it, if any.
-  private func work() throws -> (exit: WorkerExit, signal: Int32?) {
+  private func work(cache: CacheSettings) throws -> (exit: WorkerExit, signal: Int32?) {
     let podKeys = isPod ? try PodFiles.copyKeys() : nil
     // The copies of the keys are deleted when `podKeys` is released.
     defer { withExtendedLifetime(podKeys) {} }
-    let worker = try makeWorker(keyFile: podKeys?.workerKeyFile ?? key.map { URL(filePath: $0) })
+    let worker = try makeWorker(keyFile: podKeys?.workerKeyFile ?? key.map { URL(filePath: $0) }, cache: cache)
     let exit = try worker.run()
     switch exit {
     case .drained:
@@ -127,7 +132,7 @@ struct WorkerCommand: ParsableCommand {
     }
   }
 
-  private func makeWorker(keyFile: URL?) throws -> Worker {
+  private func makeWorker(keyFile: URL?, cache: CacheSettings) throws -> Worker {
     let python = device.python.path ?? TrainingDevice.defaultPython
     let (trainingDevice, fallbackReason) = try TrainingDevice.acquire(device.setting ?? .auto, python: python)
     let warnings = MachineWarningForwarder()
@@ -143,10 +148,10 @@ struct WorkerCommand: ParsableCommand {
     options.agentLock = agentLock
     options.trialMarker = trialStartedFile.map { URL(filePath: $0) }
     if isPod { options.timing.coordinatorTimeout = KubernetesManifests.coordinatorTimeout }
-    options.cache = cache.settings.folder(for: .data, warn: warnings.warn)
+    options.cache = cache.folder(for: .data, warn: warnings.warn)
     let runner = StudyTrialRunner(
-      datasets: cache.settings.makeDatasetStore(warn: warnings.warn),
-      features: cache.settings.makeFeatureCache(warn: warnings.warn), device: trainingDevice, build: options.build,
+      datasets: cache.makeDatasetStore(warn: warnings.warn),
+      features: cache.makeFeatureCache(warn: warnings.warn), device: trainingDevice, build: options.build,
       warnings: warnings)
     let log = Logger(label: "heatsweep") { StreamLogHandler.standardError(label: $0) }
     let worker = try Worker(options: options, runner: runner, log: log)

@@ -16,15 +16,24 @@ package struct Conclusion: Encodable, Sendable, Equatable {
 
   package let nextStep: NextStep
 
+  /// Empty while trials are pending.
+  package let missingTests: [MissingTest]
+
   /// Whether no arm is significantly better than guessing.
   package var isAtChance: Bool { findings.contains { if case .chance = $0 { true } else { false } } }
 
   /// - Parameter counts: the numbers of trials in the whole study.
-  init(of task: TaskAnalysis, counts: TrialCounts) {
+  init(of task: TaskAnalysis, counts: TrialCounts, missingTests: [MissingTest]) {
     experiment = task.name
     findings = counts.pending > 0 ? [.incomplete(trials: counts)] : task.findings
     advisedArm = task.advisedArm(after: findings)
-    nextStep = counts.pending == 0 && counts.failed > 0 ? .retry : NextStep(after: findings[0], in: task)
+    self.missingTests = missingTests
+    let step = counts.pending == 0 && counts.failed > 0 ? .retry : NextStep(after: findings[0], in: task)
+    nextStep =
+      switch step {
+      case .testExternally, .predict: missingTests.isEmpty ? step : .completeTests
+      default: step
+      }
   }
 }
 
@@ -115,7 +124,8 @@ extension TaskAnalysis {
   /// the main reference excludes an arm that has only beaten a reference with a poor value of a swept setting.
   ///
   /// Of a list of values, only the selected one can lead. If that is the reference and the study has no other arm, the
-  /// next value in validation is compared with it.
+  /// next value in validation is compared with it. Retired arms never lead, and a chosen arm that ignores what the user
+  /// has named always does.
   package var leadingComparison: ArmComparison? {
     let sign = testSet.metric.quantity.higherIsBetter ? 1.0 : -1
     let toBeat = estimate(of: armNames[0], by: testSet.metric).map { sign * $0.value } ?? -.infinity
@@ -124,7 +134,8 @@ extension TaskAnalysis {
       guard comparison.verdict == .better, value > toBeat else { return (0, value) }
       return (isChosen(comparison.arm.name) ? 2 : 1, value)
     }
-    let tested = verdicts.filter { $0.test != nil }
+    let tested = verdicts.filter { $0.test != nil && !experiments[0].settings.isRetired($0.arm.settings) }
+    if let named = tested.first(where: { $0.arm.settings.ignored != nil && isChosen($0.arm.name) }) { return named }
     let runnerUp = experiments[0].ranked.lazy.compactMap { name in tested.first { $0.arm.name == name } }.first
     // The name decides between equal means, so that the order of the arms in the study file does not matter.
     return tested.filter(\.arm.isSelected).sorted { $0.arm.name < $1.arm.name }.max { rank($0) < rank($1) } ?? runnerUp

@@ -5,7 +5,8 @@ import TrialResults
 /// The model that `predict`, `export` and Python use unless another one is named: the best configuration of one arm.
 ///
 /// A small test set cannot reliably pick the best of several methods, so a default arm is fixed before any test image
-/// is read. It gives way only to a verdict, or to an arm that is significantly better by the `SelectionMetric`.
+/// is read. It gives way only to a verdict, to an arm that is significantly better by the `SelectionMetric`, or if it
+/// is none of the `ExperimentAnalysis.candidates`.
 /// External test sets never affect the choice, so that they remain an independent test of the chosen model.
 package struct ModelChoice: Codable, Sendable, Equatable {
   package enum Reason: String, Codable, Sendable {
@@ -76,31 +77,33 @@ extension ExperimentAnalysis {
   /// If the user has named shortcuts, it is the last arm that ignores some. If the user has marked regions, it is the
   /// first arm that `isAlwaysRecommended`. Otherwise, a mitigation rests on a guess of what matters, and it is the
   /// reference. If none of these has a model, it is the best arm in validation.
-  fileprivate var defaultArm: ArmAnalysis? {
+  package var defaultArm: ArmAnalysis? {
     // A stored study predicts what it did, unless that is shown to be worse.
     let prefersMitigation = source.hasMasks || source.customDataset?.settings.predatesVersion5 == true
-    let recommended = arms.first { prefersMitigation && $0.settings.isAlwaysRecommended && !members(of: $0).isEmpty }
-    let ignoring = arms.last { $0.settings.ignored != nil && !members(of: $0).isEmpty }
+    let usable = arms.filter { !settings.isRetired($0.settings) && !members(of: $0).isEmpty }
+    let recommended = usable.first { prefersMitigation && $0.settings.isAlwaysRecommended }
+    let ignoring = usable.last { $0.settings.ignored != nil }
     return bestArm(inListOf: ignoring ?? recommended ?? mainReference)
       ?? leaderboard.ranking.best { _ in true }.flatMap { arms[named: $0.arm.name] }
   }
 
-  /// The arm that the verdicts favor: one that beats the reference, or else the default one unless it is worse.
+  /// The candidate that the verdicts favor: one that beats the reference, or else the default one unless it is worse.
   /// Among the better arms, the default arm comes first, and then the one with the best `selectionMetric`.
-  var favoredArm: ArmAnalysis? {
+  func favoredArm(among candidates: [ArmAnalysis]) -> ArmAnalysis? {
     guard let defaultArm else { return nil }
-    let better = arms.filter { arm in
-      verdict(on: arm) == .better && (isBestOfList(arm) || arm.settings.baseName == mainReference.settings.baseName)
-    }
+    let better = candidates.filter { verdict(on: $0) == .better }
+    let givesWay =
+      verdict(on: defaultArm) == .worse
+      || (candidates[named: defaultArm.name] == nil && !mainReference.included.isEmpty)
     let sign = selectionMetric.quantity.higherIsBetter ? 1.0 : -1
     func value(of arm: ArmAnalysis) -> Double { arm.mean(of: selectionMetric).map { sign * $0 } ?? -.infinity }
     return better[named: defaultArm.name] ?? better.sorted { $0.name < $1.name }.max { value(of: $0) < value(of: $1) }
-      ?? (verdict(on: defaultArm) == .worse ? mainReference : defaultArm)
+      ?? (givesWay ? mainReference : defaultArm)
   }
 
   /// Returns the verdict on an arm against the `mainReference` on the study's own test images; `nil` unless it says
   /// which model is better. A verdict on heatmaps does not, and neither does one by a metric that a shortcut raises.
-  fileprivate func verdict(on arm: ArmAnalysis) -> Verdict? {
+  func verdict(on arm: ArmAnalysis) -> Verdict? {
     let metric = testSets[0].metric
     guard metric.method == nil, shortcutMetrics.isEmpty || (shortcutMetrics + [selectionMetric]).contains(metric) else {
       return nil
@@ -109,11 +112,11 @@ extension ExperimentAnalysis {
       .verdict
   }
 
-  /// Compares the other arms with an arm by the `selectionMetric`, except those whose verdict is "worse". Of a list of
-  /// values, only the best one in validation takes part.
-  func challenges(to favorite: ArmAnalysis, margin: Double) -> [ArmComparison] {
+  /// Compares the other candidates with an arm by the `selectionMetric`, except those whose verdict is "worse". Of a
+  /// list of values, only the best one in validation takes part.
+  func challenges(to favorite: ArmAnalysis, among candidates: [ArmAnalysis], margin: Double) -> [ArmComparison] {
     let trained = arms.filter { !$0.included.isEmpty }
-    let all = trained.filter { $0.name != favorite.name && isBestOfList($0) && verdict(on: $0) != .worse }.map {
+    let all = candidates.filter { $0.name != favorite.name && isBestOfList($0) && verdict(on: $0) != .worse }.map {
       ArmComparison([($0, favorite)], by: selectionMetric, experiment: name, role: .choice)
     }
     let count = testCount(of: trained.filter { $0.settings.baseName != favorite.settings.baseName }) * source.labelCount
@@ -126,5 +129,5 @@ extension ExperimentAnalysis {
     return leaderboard.ranking.best { names.contains($0.name) }.flatMap { arms[named: $0.arm.name] }
   }
 
-  private func isBestOfList(_ arm: ArmAnalysis) -> Bool { bestArm(inListOf: arm)?.name == arm.name }
+  func isBestOfList(_ arm: ArmAnalysis) -> Bool { bestArm(inListOf: arm)?.name == arm.name }
 }

@@ -6,6 +6,10 @@ import TrialResults
 package enum NextStep: Encodable, Sendable, Equatable {
   case resume
   case retry
+
+  /// Run the study again, which adds its `MissingTest`s.
+  case completeTests
+
   case checkImages
 
   /// Change one of the settings that can keep the models from learning; at least one.
@@ -94,7 +98,7 @@ package enum NextStep: Encodable, Sendable, Equatable {
     }
     guard experiment.source.customDataset != nil else { return .useOwnImages }
     guard task.testSet.name != nil, task.testSet.chance != nil else { return .testExternally }
-    return .predict(arm: task.betterArm)
+    return .predict(arm: task.objections.first?.outcome?.winner.name)
   }
 }
 
@@ -102,12 +106,6 @@ extension TaskAnalysis {
   /// The name of the arm that is significantly better than the chosen arm and than chance on the latest test set;
   /// `nil` if there is none. Of several such arms, the one with the largest lead is returned.
   fileprivate var betterArm: String? {
-    verdicts.filter {
-      ($0.verdict == .better && isChosen($0.reference.name)) || ($0.verdict == .worse && isChosen($0.arm.name))
-    }
-    .sorted { abs($0.gain) > abs($1.gain) }
-    .map { $0.gain > 0 ? $0.arm : $0.reference }
-    .filter(\.isSelected).map(\.name)
-    .first(where: hasLearned)
+    objections.filter { $0.testSet == testSet.name }.compactMap(\.outcome?.winner.name).first(where: hasLearned)
   }
 }

@@ -109,7 +109,7 @@ struct ReportPage {
       [
         .heading("Experiment \(task.name)"),
         .paragraph(RichText(task.sentences(about: conclusion).joined(separator: " "))),
-        .table(ResultTable(of: task, finding: conclusion.findings[0], in: study).table),
+        .table(ResultTable(of: task, conclusion, in: study).table),
       ]
     }
     return Section(id: "other-experiments", title: "Other experiments", blocks: blocks)

@@ -79,6 +79,8 @@ package struct StudyReport: Sendable {
   /// The chosen model of each experiment and label that has one.
   package var choices: [ModelChoice] { analysis.experiments.compactMap(\.choice) }
 
+  package var objections: [Objection] { analysis.tasks.flatMap(Objection.all) }
+
   package var rankings: [RankingTable] { analysis.experiments.map(\.leaderboard).compactMap(RankingTable.init) }
 
   package var comparisons: [ArmComparison] { analysis.comparisons }
@@ -100,7 +102,8 @@ package struct StudyReport: Sendable {
     replacedRecords: [TrialRecord] = [], examples: ModelExamples = ModelExamples(),
     datasets: [DatasetRecord] = [], externalTests: [ExternalTest] = [], warnings: [Warning] = [],
     versions: SoftwareVersions, hosts: [(name: String, trials: Int, lostAttempts: Int)] = [],
-    expectsMoreResults: Bool = false, resultsDigest: String = ""
+    expectsMoreResults: Bool = false, resultsDigest: String = "",
+    missingTests: (ExperimentAnalysis) -> [MissingTest] = { _ in [] }
   ) {
     self.study = study
     // Warnings enter the report only here and in `dataWarnings`, both times without names.
@@ -109,7 +112,7 @@ package struct StudyReport: Sendable {
       records + replacedRecords, datasets: datasets.map(\.withoutNamesInWarnings),
       external: externalTests.map(\.withoutNamesInWarnings))
     analysis = Analysis(
-      study: study, records: records, table: table, titles: ArmLabel.titles)
+      study: study, records: records, table: table, titles: ArmLabel.titles, missingTests: missingTests)
     self.warnings = Warning.all(in: analysis, of: study, besides: warnings)
     firstScreen = FirstScreen(
       of: analysis.tasks[0], analysis.conclusions[0], warnings: self.warnings, in: study, text: studyText)

@@ -25,6 +25,9 @@ package struct CacheDirectory: Sendable {
 
   private let otherFolders: [URL]
 
+  /// A folder whose entries are used too, but to which none is added.
+  package var inherited: URL?
+
   /// Receives a line about each damaged file.
   package let warn: @Sendable (String) -> Void
 
@@ -79,6 +82,11 @@ package struct CacheDirectory: Sendable {
   /// Returns the verified entry of a key, and marks it as used; `nil` if it is missing, or was damaged and is removed.
   /// - Throws: `FileError`, and the errors of `progress`.
   package func entry(_ key: String, progress: (String) throws -> Void = { _ in }) throws -> CacheEntry? {
+    try ownEntry(key, progress: progress)
+      ?? inherited.flatMap { try? Self(url: $0, kind: kind, warn: warn).ownEntry(key, progress: progress) }
+  }
+
+  private func ownEntry(_ key: String, progress: (String) throws -> Void) throws -> CacheEntry? {
     guard let record = FileManager.default.contents(atPath: path(key, "key")) else { return nil }
     guard let name = Self.name(in: record, key: key) else { return try removeDamaged(path(key, "key")) }
     let file = url.appending(path: name)

@@ -4,7 +4,7 @@ import Synchronization
 /// A file that is being written under a temporary name. `acquire` also locks it, so that only one process writes it. If
 /// the process ends, the next one starts over, unless `keep` was called.
 package final class DraftFile: Sendable {
-  private let path: String
+  let path: String
 
   /// The path that error messages show.
   private let errorPath: String

@@ -1,8 +1,10 @@
 import Foundation
+import Synchronization
 
 /// Atomic and durable writes: after a crash or power failure, a file has either its old or its new content.
 package enum DurableFile {
-  /// Writes `data` to a temporary file next to `path`, flushes it to disk and renames it.
+  /// Writes `data` to a temporary file next to `path`, flushes it to disk and renames it. The temporary files that
+  /// killed processes have left there are removed.
   /// - Parameter mode: the file's permissions; `nil` for the user's default.
   /// - Throws: `FileError`. The old file remains unchanged, and the temporary file is removed.
   package static func write(_ data: Data, to path: String, mode: mode_t? = nil) throws {
@@ -13,12 +15,17 @@ package enum DurableFile {
   package static func write(
     to path: String, mode: mode_t? = nil, _ content: (_ append: (Data) throws -> Void) throws -> Void
   ) throws {
-    let temporary = temporaryPath(for: path)
-    let descriptor = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode ?? 0o644)
-    guard descriptor >= 0 else { throw FileError(path: path, action: "create", code: errno) }
-    FaultPoint.fileCreated.hit()
+    TemporaryFile.removeAbandoned(in: URL(filePath: path).deletingLastPathComponent())
+    try writeAmongOthers(to: path, mode: mode, content)
+  }
+
+  /// Writes a file without looking through its directory.
+  static func writeAmongOthers(
+    to path: String, mode: mode_t? = nil, _ content: (_ append: (Data) throws -> Void) throws -> Void
+  ) throws {
     // Removes the temporary file if it is not published.
-    let draft = DraftFile(path: temporary, descriptor: descriptor, errorPath: path)
+    let draft = try TemporaryFile.create(for: path, mode: mode ?? 0o644)
+    FaultPoint.fileCreated.hit()
     var size = 0
     try content { part in
       try part.withUnsafeBytes { try draft.write($0, at: size) }
@@ -42,29 +49,22 @@ package enum DurableFile {
     close(directory)
   }
 
-  /// A path in the same directory with a name that `removeTemporaryFiles` recognizes.
-  package static func temporaryPath(for path: String) -> String {
-    let url = URL(fileURLWithPath: path)
-    // The name is random, since processes in different containers may have the same ID and share a directory.
-    let name = ".\(url.lastPathComponent).\(UUID().uuidString).partial"
-    return url.deletingLastPathComponent().appendingPathComponent(name).path
-  }
-
-  package static func isTemporary(name: String) -> Bool {
-    name.hasPrefix(".") && name.hasSuffix(".partial")
-  }
-
   /// Removes a file. Throws `FileError` if it exists and cannot be removed.
   package static func removeIfPresent(_ path: String) throws {
     guard unlink(path) == 0 || errno == ENOENT else { throw FileError(path: path, action: "remove", code: errno) }
   }
+}
 
-  /// Removes files of processes that were killed, and those that are still being written: their `write` then fails.
-  package static func removeTemporaryFiles(in directory: String) {
-    let names = (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
-    for name in names where isTemporary(name: name) {
-      try? FileManager.default.removeItem(atPath: "\(directory)/\(name)")
-    }
+/// Writes any number of `DurableFile`s, and looks through each of their directories only once.
+package final class DurableFiles: Sendable {
+  private let directories = Mutex<Set<URL>>([])
+
+  package init() {}
+
+  package func write(_ data: Data, to path: String) throws {
+    let directory = URL(filePath: path).deletingLastPathComponent()
+    if directories.withLock({ $0.insert(directory).inserted }) { TemporaryFile.removeAbandoned(in: directory) }
+    try DurableFile.writeAmongOthers(to: path) { append in try append(data) }
   }
 }
 

@@ -2,6 +2,7 @@
 extension CoordinatorStateMachine {
   package static let maxWorkersPerKey = 1024
   package static let dismissalReason = "this worker gets no further trial"
+  static let completionReason = "the study is complete"
 
   /// An identity is bound to its key. Other workers with this key cannot guess it, because it is random.
   package func rejectionReason(for identity: PeerIdentity, keyName: String) -> String? {

@@ -241,7 +241,7 @@ package struct CoordinatorStateMachine: Sendable {
     if isComplete, !hasAnnouncedCompletion {
       hasAnnouncedCompletion = true
       emit(.complete)
-      drain("the study is complete")
+      drain(Self.completionReason)
     }
     defer { actions = CoordinatorActions() }
     return actions

@@ -391,4 +391,6 @@ package enum WorkerExit: Sendable, Equatable {
 
   /// This machine has a problem, such as a full disk.
   case fault(reason: String)
+
+  package static let complete = drained(reason: CoordinatorStateMachine.completionReason)
 }

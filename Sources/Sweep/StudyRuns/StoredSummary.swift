@@ -11,6 +11,7 @@ struct StoredSummary: Decodable {
   let firstScreen: FirstScreen
   let otherFindings: [String]
   let choices: [ModelChoice]
+  let objections: [Objection]
   let trialsAtChance: [String]
   let rankings: [RankingTable]
   private let resultsDigest: String
@@ -19,6 +20,7 @@ struct StoredSummary: Decodable {
     firstScreen = report.firstScreen
     otherFindings = report.otherFindings
     choices = report.choices
+    objections = report.objections
     trialsAtChance = report.trialsAtChance
     rankings = report.rankings
     resultsDigest = ""

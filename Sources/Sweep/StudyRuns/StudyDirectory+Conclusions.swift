@@ -1,6 +1,8 @@
 import Cluster
 import Conclusions
 import Dashboard
+import Evaluation
+import Files
 import Foundation
 import Launchers
 import Models
@@ -61,12 +63,21 @@ extension StudyDirectory {
     StoredSummary.digest(of: try StoreHeader(directory: url), in: url)
   }
 
-  /// Returns the chosen model of each experiment.
-  /// - Throws: `HeatsweepError` if the datasets' metadata is unreadable, since the choice depends on its patient IDs.
-  func choices() throws -> [ModelChoice] {
+  /// Returns the chosen models of some experiments, as far as they have one.
+  /// - Throws: `HeatsweepError` if one has lost on an external test set, or if the datasets' metadata is unreadable,
+  ///   since the choice depends on its patient IDs.
+  func choices(of experiments: [String]) throws -> [ModelChoice] {
     let inputs = readAnalysisInputs()
     if let error = inputs.datasetsError { throw error }
-    return currentSummary?.choices ?? makeReport(from: inputs, examples: ModelExamples()).choices
+    let summary = currentSummary ?? StoredSummary(makeReport(from: inputs, examples: ModelExamples()))
+    if let objection = summary.objections.first(where: { $0.experiments.contains(where: experiments.contains) }) {
+      throw HeatsweepError(
+        """
+        \(url.path): \(objection.text), but these images may share a shortcut; choose \
+        \(objection.arms.map { "--arm \($0.shellWord)" }.joined(separator: " or "))
+        """)
+    }
+    return summary.choices.filter { experiments.contains($0.experiment) }
   }
 
   /// Loads ensembles for a user, each with a warning if the report cannot tell its models from guessing.
@@ -135,11 +146,21 @@ extension StudyDirectory {
 
   private func makeReport(from inputs: AnalysisInputs, examples: ModelExamples) -> StudyReport {
     let isRunning = stored.header.isRunning || (try? KubernetesJobs(directory: url).activeSubmissionName) != nil
+    let edits = LaterEdits(in: url)
+    let untested = study.external.filter { set in !inputs.externalTests.contains { $0.dataset.hasSameImages(as: set) } }
     var report = StudyReport(
       study: study, studyText: stored.sweep.studyText, analysisPlan: analysisPlan, records: records,
       replacedRecords: replacedRecords, examples: examples, datasets: inputs.datasets,
       externalTests: inputs.externalTests, warnings: inputs.warnings,
-      versions: .current, hosts: stored.hosts, expectsMoreResults: isRunning, resultsDigest: inputs.digest)
+      versions: .current, hosts: stored.hosts, expectsMoreResults: isRunning, resultsDigest: inputs.digest
+    ) { experiment in
+      // Nothing can be added to a study with removed features.
+      guard stored.header.removedFeatures.text == nil else { return [] }
+      let lacksConcepts = experiment.settings.findsConcepts && experiment.concepts == nil
+      let lacksEdits = Edit.Stage.allCases.contains { !pendingEdits(of: $0, in: experiment, after: edits).isEmpty }
+      return (lacksConcepts ? [.concepts] : []) + (lacksEdits ? [.editedImages] : [])
+        + untested.map { .external(path: URL(filePath: $0.path).lastPathComponent) }
+    }
     report.paths = StudyPaths(in: url)
     return report
   }

@@ -17,45 +17,30 @@ extension StudyDirectory {
 
   /// Returns what each compared model lacks of a stage. Those of a fold follow each other, since they share images.
   package func pendingEdits(of stage: Edit.Stage) -> [PendingEdits] {
+    guard study.experiments.contains(where: { $0.findsConcepts || $0.runsSwapTest }) else { return [] }
     let stored = LaterEdits(in: url)
-    let needed = neededSteps(of: stage, after: stored)
-    let models = records.filter { $0.isIncluded && $0.modelKey != nil }.uniqued(by: \.modelKey)
-    return models.sorted { $0.trial.fold ?? 0 < $1.trial.fold ?? 0 }.compactMap { original in
-      guard let experiment = study.arm(of: original.trial)?.experiment, let test = original.result?.test else {
-        return nil
-      }
+    return report().analysis.experiments.flatMap { pendingEdits(of: stage, in: $0, after: stored) }.sorted {
+      ($0.record.trial.fold ?? 0, $0.record.trial.number) < ($1.record.trial.fold ?? 0, $1.record.trial.number)
+    }
+  }
+
+  func pendingEdits(of stage: Edit.Stage, in experiment: ExperimentAnalysis, after stored: LaterEdits) -> [PendingEdits]
+  {
+    let needed = experiment.neededSteps(of: stage, after: stored)
+    return experiment.arms.flatMap(\.included).filter { $0.modelKey != nil }.uniqued(by: \.modelKey).compactMap {
+      original in
+      guard let test = original.result?.test else { return nil }
       var record = original
-      record.trial.experiment.evaluation = experiment.evaluation
+      record.trial.experiment.evaluation = experiment.settings.evaluation
       let swap = Edit.swap
       let lacksSwap =
         record.trial.runsSwapTest && test.versions[swap.name] == nil && test.obstacles[swap.name] == nil
         && test.totals[""]?[swap.quantities[0].rawValue] == nil
-      let steps = ((lacksSwap ? [Edit.Step(swap)] : []) + needed[experiment.name, default: []]).filter {
+      let steps = ((lacksSwap ? [Edit.Step(swap)] : []) + needed).filter {
         stored.lastStage(of: $0, for: record) == ($0.stage == .first ? nil : .first)
       }
       return steps.isEmpty ? nil : (record, steps)
     }
-  }
-
-  /// Returns, by experiment, the steps that any arm needs. All arms take them, so that they get the same images.
-  private func neededSteps(of stage: Edit.Stage, after stored: LaterEdits) -> [String: [Edit.Step]] {
-    guard study.experiments.contains(where: \.findsConcepts) else { return [:] }
-    let found = study.storedConcepts(in: url)
-    let steps = report().analysis.experiments.filter(\.settings.findsConcepts).map { experiment in
-      let named = experiment.settings.ignored
-      let tests = experiment.arms.filter { !$0.included.isEmpty }.map(\.conceptTests)
-      let concepts = found.first { $0.experiment == experiment.name }?.concepts
-      let steps = Edit.Step.all(stage, concepts: concepts, named: named?.numbers ?? []).filter { step in
-        let isNamed = step.number.map { named?.numbers.contains($0) } ?? named?.hasFraming
-        // A stage that has begun is not decided again on its own results.
-        let hasBegun = experiment.arms.flatMap(\.included).contains {
-          [stage, .rest].contains(stored.lastStage(of: step, for: $0))
-        }
-        return isNamed == true || hasBegun || tests.contains { $0.needs(stage, of: step.number) }
-      }
-      return (experiment.name, steps)
-    }
-    return Dictionary(steps) { first, _ in first }
   }
 
   /// Runs the edits, and stores their results as they become known.
@@ -89,6 +74,21 @@ extension StudyDirectory {
       else { continue }
       examples.append(shown)
       try examples.write(to: file, format: trial.experiment.source.format)
+    }
+  }
+}
+
+extension ExperimentAnalysis {
+  /// Returns the steps that any arm needs. All arms take them, so that they get the same images.
+  fileprivate func neededSteps(of stage: Edit.Stage, after stored: LaterEdits) -> [Edit.Step] {
+    guard settings.findsConcepts else { return [] }
+    let named = settings.ignored
+    let tests = arms.filter { !$0.included.isEmpty }.map(\.conceptTests)
+    return Edit.Step.all(stage, concepts: concepts?.concepts, named: named?.numbers ?? []).filter { step in
+      let isNamed = step.number.map { named?.numbers.contains($0) } ?? named?.hasFraming
+      // A stage that has begun is not decided again on its own results.
+      let hasBegun = arms.flatMap(\.included).contains { [stage, .rest].contains(stored.lastStage(of: step, for: $0)) }
+      return isNamed == true || hasBegun || tests.contains { $0.needs(stage, of: step.number) }
     }
   }
 }

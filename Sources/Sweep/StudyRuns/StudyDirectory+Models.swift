@@ -35,7 +35,7 @@ extension StudyDirectory {
     guard named.count == 1, named[0][0].source.label != nil else {
       return [try ensembleMembers(experiment: name, arm: arm)]
     }
-    let choices = arm == nil ? try choices() : []
+    let choices = arm == nil ? try choices(of: named[0].map(\.name)) : []
     let all = named[0].map { experiment in
       arm.map { bestModels(of: $0, in: experiment) }
         ?? choices.first { $0.experiment == experiment.name }?.models(among: records) ?? []
@@ -72,7 +72,7 @@ extension StudyDirectory {
   }
 
   private func recommendedModels(of experiment: Experiment) throws -> [TrialRecord] {
-    try choices().first { $0.experiment == experiment.name }?.models(among: records) ?? []
+    try choices(of: [experiment.name]).first?.models(among: records) ?? []
   }
 
   /// Returns the error that says why an arm has no usable model, or why the experiment has none if `arm` is `nil`.
@@ -116,7 +116,9 @@ extension StudyDirectory {
     if let digest = record.result?.modelDigest, try blake2b(Data(mappingFileAt: file.path)) != digest {
       throw HeatsweepError("\(file.path): the file is damaged, or is that of another model; \(retry)")
     }
-    return try record.trial.model(contentsOf: file)
+    var model = try record.trial.model(contentsOf: file)
+    if let inherited = try record.trial.arm.weights?.privateImages() { model.trainingImages.complete(with: inherited) }
+    return model
   }
 }
 

@@ -132,10 +132,13 @@ package struct StudyRun: Sendable {
     return records
   }
 
-  /// Removes the checkpoints of finished trials, which remain if a process is killed just after a result is stored.
-  package func removeLeftoverCheckpoints(of storedTrials: [StoredTrial]) {
-    for trial in storedTrials where trial.state == .done {
-      for checkpoint in Checkpoints(directory: OutputEntry.modelDirectory(ofTrial: trial.id, in: directory)).all {
+  /// Removes what killed processes have left: temporary files, and the checkpoints of finished trials.
+  package func removeLeftovers(of storedTrials: [StoredTrial]) {
+    TemporaryFile.removeAbandoned(in: OutputEntry.inputs.url(in: directory))
+    for trial in storedTrials {
+      let folder = OutputEntry.modelDirectory(ofTrial: trial.id, in: directory)
+      TemporaryFile.removeAll(in: folder)
+      for checkpoint in Checkpoints(directory: folder).all where trial.state == .done {
         try? FileManager.default.removeItem(at: checkpoint.url)
       }
     }

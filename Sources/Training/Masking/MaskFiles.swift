@@ -60,6 +60,8 @@ package struct MaskFiles {
     keptValues = keepsOldMasks ? format.segments.filter { $0.region != .inside }.map(\.value) : []
   }
 
+  private let pictures = DurableFiles()
+
   private var written: WrittenMasks { WrittenMasks(of: subject, in: directory) }
 
   /// The mask values of irrelevant regions; empty if the masks mark objects.
@@ -179,6 +181,6 @@ package struct MaskFiles {
     try url.deletingLastPathComponent().makeDirectory(depth: path.count { $0 == "/" })
     let file = try PNGWriter.encode(pixels, width: size.columns, height: size.rows, as: colorType)
     try willWrite(file)
-    try file.write(to: url, options: .atomic)
+    try pictures.write(file, to: url.path)
   }
 }

@@ -1,4 +1,5 @@
 import Conclusions
+import Report
 import Studies
 import StudyRuns
 import TrialResults
@@ -11,7 +12,14 @@ extension StudyDirectory {
         if !condition { throw Violation(description: "\(experiment.name): \(problem)") }
       }
 
-      let used = try ensembleMembers(experiment: experiment.name, arm: nil)[0].trial.arm
+      let isContested = experiment.testSets.dropFirst().flatMap(experiment.verdicts).contains {
+        $0.verdict == .worse && $0.arm.name == experiment.chosenArm.name && experiment.source.stampedClass == nil
+      }
+      guard let used = try? ensembleMembers(experiment: experiment.name, arm: nil)[0].trial.arm else {
+        try require(!report().objections.isEmpty, "`predict` has no model")
+        continue
+      }
+      try require(!isContested, "\(used.name) is used unasked, although it is worse on external images")
       let set = experiment.testSets[0]
       let verdict = experiment.verdicts(on: set).first { $0.arm.name == used.name }?.verdict
       let isAboutModels =
@@ -19,7 +27,19 @@ extension StudyDirectory {
       try require(used.name == experiment.chosenArm.name, "`predict` uses \(used.name), which is not marked")
       try require(verdict != .worse || !isAboutModels, "\(used.name) is used, although it is worse")
       let reference = experiment.mainReference
-      if !experiment.source.hasMasks, !reference.included.isEmpty, used.baseName != reference.settings.baseName {
+      func differences(by metrics: [Metric]) -> [ArmComparison] {
+        metrics.map { ArmComparison([(experiment.chosenArm, reference)], by: $0, experiment: "", role: .choice) }
+          .filter { $0.test?.p ?? 1 < 0.05 }
+      }
+      if used.ignored == nil, differences(by: [set.overall, set.accuracy]).contains(where: { $0.gain < 0 }) {
+        let stated = experiment.settings.evaluation.metric == .score ? [] : [experiment.selectionMetric]
+        try require(
+          differences(by: experiment.worstCaseMetrics + stated).contains { $0.gain > 0 },
+          "\(used.name) is used, although it is worse on unedited images, and no better on misleading ones")
+      }
+      if used.ignored == nil, !experiment.source.hasMasks, !reference.included.isEmpty,
+        used.baseName != reference.settings.baseName
+      {
         let hasWon = experiment.challenges.contains { $0.arm.name == used.name && $0.verdict == .better }
         try require(verdict == .better || hasWon, "\(used.name) replaces the reference without being better")
       }

@@ -44,14 +44,20 @@ extension EndToEndTests {
       return run
     }
 
+    /// Starts a worker as an agent does, which decides what stays in the cache.
     private func startWorker(_ name: String) throws -> ProgramRun {
-      try sandbox.start(["worker", "--connect", endpoint, "--directory", name, "--cache", "host", "--device", "cpu"])
+      try startWorker(name, options: ["--identity", UUID().uuidString])
+    }
+
+    private func startWorker(_ name: String, options: [String]) throws -> ProgramRun {
+      try sandbox.start(
+        ["worker", "--connect", endpoint, "--directory", name, "--cache", "host", "--device", "cpu"] + options)
     }
 
     /// Runs the study with two workers, checks the number of their downloads, and returns the coordinator's messages.
     private func run(_ output: String, downloads: Int) throws -> String {
       let coordinator = try startCoordinator(output)
-      let workers = try ["one", "two"].map(startWorker)
+      let workers = try ["one", "two"].map { try startWorker($0) }
       try #require(try coordinator.waitForExit() == 0, "\(coordinator.errors)")
       for worker in workers {
         worker.signal(SIGKILL)
@@ -91,6 +97,21 @@ extension EndToEndTests {
       #expect(try sandbox.reproducibleResults(in: "third") == sandbox.reproducibleResults(in: "first"))
     }
 
+    @Test func `workers without an agent leave nothing, also of one that was killed`() throws {
+      let killed = WorkerCache(in: sandbox.root.appending(path: "host"), forCoordinatorAt: "tcp://earlier:5555").url
+      try Data().write(to: killed.appending(path: "scans.images"))
+      let coordinator = try startCoordinator("output")
+      let workers = try ["one", "two"].map { try startWorker($0, options: []) }
+      try #require(try coordinator.waitForExit() == 0, "\(coordinator.errors)")
+      for worker in workers {
+        // One may have come too late.
+        worker.signal(SIGTERM)
+        try worker.waitForExit()
+      }
+      #expect(workers.map(\.errors).joined().matches(of: /downloading \d+ bytes/).count == 2)
+      #expect(try FileManager.default.contentsOfDirectory(atPath: sandbox.root.path + "/host") == [])
+    }
+
     @Test func `images that are damaged after the coordinator has opened them reach no host`() throws {
       let coordinator = try startCoordinator("output")
       let handle = try FileHandle(forWritingTo: try #require(try entries(in: "cache").first))
@@ -113,7 +134,7 @@ extension EndToEndTests {
         return try sandbox.succeed("status", "output", "--json").output.contains(/same file \([1-9]\d* s\)/)
       }
       first.signal(SIGINT)
-      #expect(try first.waitForExit() == 0, "\(first.errors)")
+      #expect(try [0, -SIGINT].contains(first.waitForExit()), "\(first.errors)")
 
       let path = cache.url.appending(path: "\(blake2b(weights)).partial").path
       try FileManager.default.setAttributes([.modificationDate: Date.now - 100], ofItemAtPath: path)

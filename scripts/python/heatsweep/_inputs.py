@@ -2,15 +2,33 @@
 
 from __future__ import annotations
 
+import contextlib
+import fcntl
 import filecmp
 import hashlib
 import os
 import pathlib
+import shutil
 import tempfile
-from collections.abc import Callable
+import uuid
+from collections.abc import Callable, Iterator
 from typing import TypeVar
 
 Result = TypeVar("Result")
+
+
+@contextlib.contextmanager
+def _draft(parent: pathlib.Path) -> Iterator[pathlib.Path]:
+    """Yields a hidden folder beside a locked file, by which the program removes it if this process is killed."""
+    with tempfile.NamedTemporaryFile(dir=parent, prefix=".", suffix=f".{uuid.uuid4()}.partial") as lock:
+        with contextlib.suppress(OSError):
+            fcntl.flock(lock, fcntl.LOCK_EX)
+        folder = pathlib.Path(f"{lock.name}.d")
+        folder.mkdir(mode=0o700)
+        try:
+            yield folder
+        finally:
+            shutil.rmtree(folder)
 
 
 class Inputs:
@@ -27,9 +45,9 @@ class Inputs:
     def add(self, name: str, write: Callable[[pathlib.Path], Result]) -> tuple[pathlib.Path, Result]:
         """Stores the files that `write` creates. Returns their folder, `inputs/DIGEST/name`, and its result."""
         self._make(self.folder)
-        with tempfile.TemporaryDirectory(dir=self.folder, prefix=".") as draft:
-            result = write(pathlib.Path(draft))
-            files = sorted(pathlib.Path(draft).iterdir())
+        with _draft(self.folder) as draft:
+            result = write(draft)
+            files = sorted(draft.iterdir())
             digest = hashlib.sha256(name.encode())
             for file in files:
                 digest.update(f"\0{file.name}\0{file.stat().st_size}\0".encode())

@@ -15,8 +15,8 @@ package struct StudyStopper {
 
   /// - Throws: `HeatsweepError` if the directory contains no study.
   package init(directory: URL) throws {
-    // Reading the status fails for a directory without a study.
-    _ = try StudyDirectory.status(of: directory)
+    // Reading the status fails for a directory without a study. One that looks for concepts is not stored yet.
+    if !StudyStore.isLocked(directory) { _ = try StudyDirectory.status(of: directory) }
     self.directory = directory
     wasOnKubernetes = try KubernetesJobs(directory: directory).submission != nil
   }
@@ -27,6 +27,7 @@ package struct StudyStopper {
     while StudyStore.isLocked(directory) {
       usleep(50_000)
     }
+    guard StudyDirectory.containsStudy(directory) else { return writeOutput("stopped before the first trial") }
     try BatchSystem.submittedJobs(of: directory)?.cancel()
     writeOutput(try StudyDirectory.status(of: directory).summaryLine)
   }

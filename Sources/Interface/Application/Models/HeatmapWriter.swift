@@ -15,6 +15,7 @@ package struct HeatmapWriter {
   private let directory: URL
   private let methods: [AttributionMethodKind]
   private let explainedClass: String?
+  private let files = DurableFiles()
 
   /// - Parameters:
   ///   - methods: the attribution methods; an empty array selects the default for each model.
@@ -88,7 +89,7 @@ package struct HeatmapWriter {
           if let file = volumes.add(maps[index]?.pixels, of: image, explaining: request.classes[index], method: method)
           {
             try directory.makeDirectory()
-            try DurableFile.write(file, to: path)
+            try files.write(file, to: path)
           }
           entry.volume = path
         }
@@ -114,9 +115,9 @@ package struct HeatmapWriter {
     let scale = min(
       Self.maxOverlaySides.shorter / min(format.height, format.width),
       Self.maxOverlaySides.longer / max(format.height, format.width))
-    try DurableFile.write(
+    try files.write(
       ImageRenderer.png(of: pixels, on: image.bytes(of: 0), format, scale: max(1, scale)), to: overlay.path)
-    try DurableFile.write(NumPyWriter.npy(shape: [format.height, format.width], floats: pixels), to: array.path)
+    try files.write(NumPyWriter.npy(shape: [format.height, format.width], floats: pixels), to: array.path)
     return (overlay.relativePath, array.relativePath)
   }
 

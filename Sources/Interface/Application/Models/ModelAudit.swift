@@ -40,7 +40,8 @@ package struct ModelAudit {
     self.dataset = dataset
     var external = try ExternalImages(
       dataset, preprocessing: pipeline.preprocessing, progress: { _ in }, warn: { Logger.console.warning("\($0)") })
-    external.exclude(pipeline.trainingImages)
+    let withheld = try PrivateHashes.read(for: URL(filePath: path)) { try sha256(Data(mappingFileAt: path)) }
+    external.exclude(withheld ?? pipeline.trainingImages)
     let ofModel = pipeline.warnings + [pipeline.models.missingViewsWarning(for: external.images)].compactMap(\.self)
     let absent = external.omissions.filter { $0.topic == .absentImages }
     Logger.console.log(level: .notice, lines: absent.map { "\(dataset.path): \($0.text)" })

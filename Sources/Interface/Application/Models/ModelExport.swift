@@ -18,6 +18,9 @@ package struct ModelExport {
   private let members: [TrialRecord]
   private let pipeline: Pipeline
 
+  /// The hashes that the file omits.
+  private let withheld: ImageHashes
+
   /// - Parameters:
   ///   - members: the trials whose models form the ensemble; at least one.
   ///   - withImageHashes: whether the file may reveal which images the models have learned from.
@@ -27,6 +30,7 @@ package struct ModelExport {
     self.members = members
     let deployed = try results.deployedPipelines(of: [members])[0]
     pipeline = withImageHashes ? deployed : deployed.withoutImageRecords
+    withheld = withImageHashes ? ImageHashes() : deployed.trainingImages
   }
 
   /// The first model's network; `nil` for models with a second pass.
@@ -52,6 +56,19 @@ package struct ModelExport {
     // Trials of several studies can have the same ID, such as `mri-baseline-00`.
     let stem = name.hasPrefix("\(study)-") ? name : "\(study)-\(name)"
     let file = URL(filePath: path ?? "\(stem).\(format.rawValue)")
+    try writeModel(as: format, to: file)
+    try Self.writeHashes(of: [self], in: [file], as: format, beside: file)
+    return file
+  }
+
+  /// heatsweep does not read its own ONNX files, which so need no hashes.
+  private static func writeHashes(of exports: [Self], in files: [URL], as format: Format, beside export: URL) throws {
+    let hashes = ImageHashes(unionOf: exports.map(\.withheld))
+    guard format != .onnx, let path = try PrivateHashes.write(hashes, of: files, beside: export) else { return }
+    Logger.console.info("\(path) lets heatsweep recognize the training images; keep it there, and do not share it")
+  }
+
+  private func writeModel(as format: Format, to file: URL) throws {
     switch format {
     case .heatsweep: try pipeline.write(to: file)
     case .onnx:
@@ -74,7 +91,6 @@ package struct ModelExport {
       try safetensors(like: singleStageNetwork).write(to: file)
     }
     Logger.console.log(level: .warning, lines: pipeline.warnings)
-    return file
   }
 
   /// Writes a file for each label into a folder, and returns the folder.
@@ -93,9 +109,11 @@ package struct ModelExport {
       throw HeatsweepError(
         "\(folder.relativePath)/\(stale): would be mixed with the new models; name an empty folder with --output")
     }
-    for (export, name) in zip(exports, names) {
-      _ = try export.write(as: format, to: folder.appending(path: name).path)
+    let files = names.map { folder.appending(path: $0) }
+    for (export, file) in zip(exports, files) {
+      try export.writeModel(as: format, to: file)
     }
+    try writeHashes(of: exports, in: files, as: format, beside: folder)
     return folder
   }
 

@@ -57,7 +57,7 @@ package enum ModelSource {
   /// Returns `nil` unless a folder has only exported models.
   private static func labelModels(in folder: URL) throws -> [Pipeline]? {
     let names = ((try? FileManager.default.contentsOfDirectory(atPath: folder.path)) ?? []).filter {
-      !$0.hasPrefix(".")
+      !$0.hasPrefix(".") && !$0.hasSuffix(".\(PrivateHashes.fileExtension)")
     }
     let files = names.sorted().map { folder.appending(path: $0) }
     guard !files.isEmpty, files.allSatisfy({ ["onnx", Pipeline.fileExtension].contains($0.pathExtension) }) else {

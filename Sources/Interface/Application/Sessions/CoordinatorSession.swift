@@ -23,7 +23,8 @@ struct CoordinatorSession {
   private var directory: URL { session.directory }
 
   /// Prepares the output directory, and creates the coordinator, which keeps it locked until this value is released.
-  init(session: StudySession) throws {
+  init(session: StudySession, releasing claim: DirectoryClaim? = nil) throws {
+    defer { claim?.release() }
     let launch = session.launch
     let directory = session.directory
     self.session = session
@@ -103,7 +104,7 @@ struct CoordinatorSession {
     let trials = try train()
     // The report does not wait for hosts that cannot be reached.
     defer { cleanUpHosts() }
-    studyRun.removeLeftoverCheckpoints(of: trials)
+    studyRun.removeLeftovers(of: trials)
     guard let (report, conclusion) = try coordinator.conclude(session.writeReport) else { throw endStopped() }
     dashboard?.finish(coordinator.status.state, conclusion)
     if studyRun.study.subset != nil { session.logEndOfSubset(after: .now - start, localWorkers: localWorkers.count) }

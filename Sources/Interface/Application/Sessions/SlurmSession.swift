@@ -1,9 +1,11 @@
 import Cluster
+import Conclusions
 import Files
 import Foundation
 import Launchers
 import Logging
 import Processes
+import Report
 import StudyRuns
 import Terminal
 
@@ -86,8 +88,8 @@ package struct SlurmSession {
   func submit() throws {
     guard try !session.studyRun.hasEnded() else {
       let path = session.directory.relativePath.shellWord
-      if lacksConcepts {
-        Logger.console.notice("to add the concepts to its report, run: heatsweep run \(path) --local")
+      if try StudyDirectory(session.directory).report().conclusions.contains(where: { !$0.missingTests.isEmpty }) {
+        Logger.console.notice("to add the missing tests to its report, run: heatsweep run \(path) --local")
       }
       Logger.console.info(
         "no trial is left to train, so nothing was submitted; for its results, run: heatsweep status \(path)")

@@ -36,13 +36,15 @@ package struct StudySession {
   /// Runs or submits the study.
   /// - Parameter retry: the finished trials to train again.
   /// - Throws: the `ExitRequest` of the study's state if it ends without being complete.
-  package func start(retrying retry: TrialRetry? = nil) throws {
+  package func start(retrying retry: TrialRetry? = nil, releasing claim: DirectoryClaim? = nil) throws {
     switch settings.backend {
     case .local, .hosts, .externalWorkers:
+      // The study of a coordinator that has started meanwhile would pass for an edit.
+      try StudyStore.requireUnlocked(directory)
       try prepareNextRun(retrying: retry)
       // The coordinator reports the error of a store that cannot be read.
       let hadEnded = (try? studyRun.hasEnded()) == true
-      let outcome = try CoordinatorSession(session: self).run()
+      let outcome = try CoordinatorSession(session: self, releasing: claim).run()
       // Running a study that has ended only writes its report again, which is not another ending.
       if !hadEnded || outcome.state == .failed { outcome.logAndRunHook(of: settings) }
       try outcome.requireComplete()

@@ -73,7 +73,7 @@ struct FolderStudy {
     if self.options.ignoresBorder, draft.hasMasks {
       throw HeatsweepError("--ignore border: \(folder.relativePath) has masks, which say what to ignore; omit `border`")
     }
-    Logger.console.log(level: .notice, lines: [options.note(onNaming: self.options.ignored.first)].compactMap(\.self))
+    Logger.console.log(level: .notice, lines: [self.options.note(after: stored)].compactMap(\.self))
     try write(draft, to: path, datasets: datasets)
     return try StudyFile(path: path)
   }

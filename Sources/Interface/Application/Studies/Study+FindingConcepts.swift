@@ -48,12 +48,32 @@ extension Study {
       // Concepts that were pasted before may have had other numbers.
       edits.remove(experiments: new.map(\.name))
     }
-    try directory.makeDirectory()
     try edits.write(to: directory)
     let table = try conceptTable(of: records, datasets: datasets)
     try DurableFile.write(Data(table.utf8), to: OutputEntry.conceptTable.url(in: directory).path)
     try DurableFile.write(JSONEncoder.stable.encode(records), to: OutputEntry.concepts.url(in: directory).path)
     return records
+  }
+
+  /// Finds the concepts with the directory locked, so that `stop` reaches this process as it does a coordinator.
+  func findConceptsBeforeTrials(
+    in directory: URL, datasets: DatasetStore, features: FeatureCache, device: DeviceRequest
+  ) throws -> [ConceptRecord] {
+    let stored = storedConcepts(in: directory)
+    guard stored.count < experiments.count(where: \.findsConcepts) else { return stored }
+    try WeightsDownload.fetchConceptNetwork()
+    try directory.makeDirectory()
+    let control = StudyControl(directory: directory)
+    do {
+      return try withExtendedLifetime(StudyStore.lock(directory)) {
+        let records = try findConcepts(
+          in: directory, datasets: datasets, features: features, device: device, heedStop: control.heedStop)
+        try control.heedStop()
+        return records
+      }
+    } catch is StudyControl.Stopped {
+      throw ExitRequest.logStopped(resumeCommand: CurrentExecutable.commandLine)
+    }
   }
 
   private func examinedImages(of experiment: Experiment, seed: UInt64, datasets: DatasetStore) throws -> ExaminedImages?

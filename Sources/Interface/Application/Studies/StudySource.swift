@@ -122,7 +122,7 @@ package struct StudySource {
     }
     let areNew = run.study.storedConcepts(in: run.directory).isEmpty
     let features = launch.options.cache.makeFeatureCache { Logger.console.warning("\($0)") }
-    let records = try run.study.findConcepts(
+    let records = try run.study.findConceptsBeforeTrials(
       in: run.directory, datasets: run.datasets, features: features,
       device: DeviceRequest(for: run.study, launch: launch))
     if areNew { Logger.console.notice("the concepts are new; check in the report that `ignore` names those you mean") }

@@ -19,7 +19,11 @@ package struct Analysis: Sendable {
   /// - Parameters:
   ///   - table: the outcomes of the records.
   ///   - titles: takes the arms of an experiment, and returns the title that each arm has in figures.
-  package init(study: Study, records: [TrialRecord], table: OutcomeTable, titles: ([Arm]) -> [String]) {
+  ///   - missingTests: returns the tests that a finished experiment with models lacks.
+  package init(
+    study: Study, records: [TrialRecord], table: OutcomeTable, titles: ([Arm]) -> [String],
+    missingTests: (ExperimentAnalysis) -> [MissingTest] = { _ in [] }
+  ) {
     let sorted = study.markingComparedTrials(records.sortedByNumber())
     let names = study.experiments.flatMap(\.arms).map(\.name).uniqued()
     let styleIndices = Dictionary(uniqueKeysWithValues: zip(names, 0...))
@@ -57,7 +61,10 @@ package struct Analysis: Sendable {
       tasks.firstIndex { $0.verdicts.contains { $0.role != .secondary && $0.test != nil } }
       ?? tasks.firstIndex { $0.experiments.contains { $0.choice != nil } }
     if let main { tasks.insert(tasks.remove(at: main), at: 0) }
-    conclusions = tasks.map { [counts] in Conclusion(of: $0, counts: counts) }
+    conclusions = tasks.map { [counts] task in
+      let missing = task.experiments.filter { isFinished && $0.choice != nil }.flatMap(missingTests)
+      return Conclusion(of: task, counts: counts, missingTests: missing.uniqued())
+    }
   }
 
   /// The analyses of all experiments, in the order of the `tasks`. A multi-label experiment has one analysis per label.

@@ -96,6 +96,11 @@ package struct ArmComparison: Sendable {
   /// The improvement over the reference, in the metric's unit; negative if the arm is worse, and 0 without a test.
   package var gain: Double { (difference?.value ?? 0) * (metric.quantity.higherIsBetter ? 1 : -1) }
 
+  /// The better and the worse arm; `nil` unless the verdict tells them apart.
+  package var outcome: (winner: ArmAnalysis, loser: ArmAnalysis)? {
+    verdict == .better ? (arm, reference) : verdict == .worse ? (reference, arm) : nil
+  }
+
   fileprivate func verdict(margin: Double) -> Verdict {
     guard let test, let adjustedP else { return .undecided(.noValues) }
     guard role == .exploratory || !pairs.contains(where: { $0.arm.undecidableMetrics.contains(metric) }) else {

@@ -45,6 +45,9 @@ package struct ExperimentAnalysis: Sendable {
   /// The comparisons that can replace the arm which the verdicts favor; see `ModelChoice`.
   package private(set) var challenges: [ArmComparison] = []
 
+  /// The comparisons on external test sets that the chosen arm has lost.
+  private(set) var defeats: [ArmComparison] = []
+
   /// The chosen model; `nil` if no arm has a model.
   package private(set) var choice: ModelChoice?
 
@@ -71,9 +74,12 @@ package struct ExperimentAnalysis: Sendable {
   /// Chooses the model, and tests it for shortcuts.
   /// - Precondition: the `comparisons` are decided.
   mutating func chooseModel(in study: Study, isFinished: Bool) {
-    guard let favorite = favoredArm else { return }
-    if isFinished { challenges = challenges(to: favorite, margin: study.equivalenceMargin) }
+    let margin = study.equivalenceMargin
+    let candidates = candidates(margin: margin)
+    guard let favorite = favoredArm(among: candidates) else { return }
+    if isFinished { challenges = challenges(to: favorite, among: candidates, margin: margin) }
     choice = ModelChoice(in: self, favorite: favorite)
+    defeats = externalDefeats(margin: margin)
     if isFinished, chosenArm.name != mainReference.name { findShortcuts(in: study) }
   }
 

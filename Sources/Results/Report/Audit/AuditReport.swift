@@ -176,7 +176,10 @@ package struct AuditReport {
   // MARK: Findings
 
   /// A sentence or two for each finding.
-  private var sentences: [String] { audit.findings.flatMap(sentences(about:)) }
+  private var sentences: [String] {
+    audit.findings.flatMap(sentences(about:))
+      + (audit.concepts == nil ? ["The search for concepts (which needs DINOv2) has not run."] : [])
+  }
 
   /// The recommended next step: a phrase that states its purpose, and the command to run.
   private var nextStep: (purpose: String, command: String) {
@@ -201,6 +204,7 @@ package struct AuditReport {
     case .background where audit.region.centerBox != nil:
       ("train on the model’s training images, without their border", "heatsweep run FOLDER --ignore border")
     case .background: ("train on the model’s training images, with masks of what matters", "heatsweep run FOLDER")
+    case .accuracy where audit.concepts == nil: ("add the missing tests", command)
     case .accuracy: ("test on images from another source", "heatsweep test \(model.shellWord) FOLDER")
     }
   }

@@ -19,7 +19,7 @@ struct ShortcutSection {
     let groups = Block.details(
       summary: "Results by group and site",
       analysis.stacked { [groupTable(of: $0)] } + analysis.stacked { [siteTable(of: $0)] })
-    let coverage = analysis.tasks.compactMap(\.coverageNote).uniqued()
+    let coverage = zip(analysis.tasks, analysis.conclusions).compactMap { $0.coverageNote(for: $1) }.uniqued()
     let tables = analysis.stacked { [relianceTable(of: $0)] } + analysis.stacked { [columnTable(of: $0)] }
     return Section(
       id: "shortcuts", title: "Tests for shortcuts",

@@ -17,6 +17,7 @@ struct Summary: Encodable {
   /// The chosen model of each experiment and label, and its results.
   let choices: [ModelChoice]
   let models: [ModelTable]
+  let objections: [Objection]
 
   /// See `StudyReport.trialsAtChance`.
   let trialsAtChance: [String]
@@ -121,6 +122,7 @@ struct Summary: Encodable {
     firstScreen = report.firstScreen
     otherFindings = report.otherFindings
     choices = report.choices
+    objections = report.objections
     trialsAtChance = report.trialsAtChance
     models = analysis.experiments.compactMap(ModelTable.init)
     conclusions = report.conclusions

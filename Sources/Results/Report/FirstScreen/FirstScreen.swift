@@ -22,7 +22,7 @@ package struct FirstScreen: Codable, Sendable, Equatable {
 
   init(of task: TaskAnalysis, _ conclusion: Conclusion, warnings all: [Warning], in study: Study, text: String) {
     finding = task.sentences(about: conclusion)
-    table = ResultTable(of: task, finding: conclusion.findings[0], in: study)
+    table = ResultTable(of: task, conclusion, in: study)
     let restCount = all.count - Self.maxWarningCount
     warnings =
       all.prefix(Self.maxWarningCount).map(\.text)

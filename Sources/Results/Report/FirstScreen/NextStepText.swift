@@ -12,6 +12,7 @@ extension NextStep {
     switch self {
     case .resume: return ("unless the study is running, resume it", "heatsweep run DIRECTORY")
     case .retry: return ("run the failed trials again", "heatsweep run DIRECTORY --retry-failed")
+    case .completeTests: return ("unless the study is running, add the missing tests", "heatsweep run DIRECTORY")
     case .checkImages: return ("look at the images, labels and splits as the models see them", "heatsweep check STUDY")
     case .changeSettings(let suspects):
       let changes = suspects.map(\.advice).joined(separator: "; ")

@@ -20,7 +20,8 @@ package struct ResultTable: Codable, Sendable, Equatable {
     case rows, caption
   }
 
-  init(of task: TaskAnalysis, finding: Finding, in study: Study) {
+  init(of task: TaskAnalysis, _ conclusion: Conclusion, in study: Study) {
+    let finding = conclusion.findings[0]
     let isFinished = if case .incomplete = finding { false } else { true }
     rows =
       task.hasLabels
@@ -28,7 +29,7 @@ package struct ResultTable: Codable, Sendable, Equatable {
     let experiment = study.experimentsByBaseName.count > 1 ? "Experiment \(task.name)." : nil
     let notes =
       [task.choiceNote(isFinished: isFinished), experiment]
-      + (isFinished ? [task.sampleNote] + task.verdictNotes + [task.coverageNote] : [])
+      + (isFinished ? [task.sampleNote] + task.verdictNotes + [task.coverageNote(for: conclusion)] : [])
     caption = notes.compactMap(\.self).joined(separator: " ")
     if isFinished { verdicts = task.verdictCells(rowCount: rows.count) }
   }
@@ -168,7 +169,21 @@ extension TaskAnalysis {
       !hasLabels || armNames.count > 1
     else { return nil }
     let start = "* \(isFinished ? "Used" : "Currently used") by predict and export"
-    guard let favorite = experiment.challenges.first?.reference else { return "\(start)." }
+    if let objection = Objection.all(of: self).first {
+      return "* The default. predict and export ask for `--arm`, since \(objection.text)."
+    }
+    if !hasLabels, choice.reason == .default, let usual = experiment.defaultArm, usual.name != choice.arm,
+      usual.settings.ignored == nil, let cost = experiment.cost(of: usual)
+    {
+      return """
+        \(start): on unedited images, \(usual.quotedName) is worse, with \(cost.loss), and it is not shown to be better \
+        where a shortcut misleads.
+        """
+    }
+    guard let favorite = experiment.challenges.first?.reference else {
+      let isNamed = !hasLabels && experiment.chosenArm.settings.ignored != nil
+      return start + (isNamed ? ": it ignores what you have named." : ".")
+    }
     let metric = (testSet.name == nil ? "" : "internal ") + experiment.selectionMetric.phrase(in: source)
     let hasBound = experiment.arms.contains { $0.isUpperBound(experiment.selectionMetric) }
     let correction = experiment.challenges.count > 1 ? ", corrected for the number of arms" : ""

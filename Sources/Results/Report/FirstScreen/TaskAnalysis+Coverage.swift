@@ -3,20 +3,20 @@ import Evaluation
 import Studies
 
 extension TaskAnalysis {
-  /// The sentence on what the tests for shortcuts in the images have left out; `nil` if they had the regions of
+  /// Returns the sentence on what the tests for shortcuts in the images have left out; `nil` if they had the regions of
   /// objects, for a demo, and without models.
-  var coverageNote: String? {
+  func coverageNote(for conclusion: Conclusion) -> String? {
     let experiment = experiments[0]
     let arms = experiments.flatMap(\.arms)
     guard source.customDataset != nil, !arms.allSatisfy(\.included.isEmpty) else { return nil }
     guard !arms.contains(where: { Reliance(of: $0) != nil }) else {
       return source.region.centerBox != nil && source.stampedClass == nil ? BorderText.limit : nil
     }
-    guard experiment.concepts == nil else {
+    guard !experiment.settings.findsConcepts else {
       // The framing is always tested.
-      guard experiment.chosenArm.mean(of: Metric(.framingAccuracy)) != nil else {
-        return "The tests on edited images have not ended, so that shortcuts may be missing. `heatsweep run` adds them."
-      }
+      guard experiment.concepts != nil, experiment.chosenArm.mean(of: Metric(.framingAccuracy)) != nil,
+        conclusion.missingTests.allSatisfy({ if case .external = $0 { true } else { false } })
+      else { return "Without all tests, shortcuts in the images may go unnoticed." }
       guard experiments.flatMap(\.followings).isEmpty else { return nil }
       let isTested = experiments.contains {
         $0.settings.ignored?.numbers.isEmpty == false

@@ -12,6 +12,9 @@ package struct Warning: Encodable, Sendable, Hashable {
     /// A file with results cannot be read.
     case unreadable
 
+    /// The models have not taken some of their tests.
+    case missing
+
     /// The patients are not stated, so that test images may show patients of the training images.
     case patients
 
@@ -78,8 +81,22 @@ package struct Warning: Encodable, Sendable, Hashable {
       if names.count < byExperiment.count { warning.text = warning.text.attributed(to: names) }
       return warning
     }
-    let all = others + findings + study.labelWarnings.map { Warning(.incomplete, "\($0.capitalizedStart).") } + merged
+    let missing = analysis.conclusions.flatMap(\.missingTests).uniqued().map(\.phrase)
+    let lack = Warning(.missing, "The study lacks \(missing.list("and")). `heatsweep run DIRECTORY` completes it.")
+    let all =
+      others + (missing.isEmpty ? [] : [lack]) + findings
+      + study.labelWarnings.map { Warning(.incomplete, "\($0.capitalizedStart).") } + merged
     return Kind.allCases.flatMap { kind in all.filter { $0.kind == kind } }
+  }
+}
+
+extension MissingTest {
+  fileprivate var phrase: String {
+    switch self {
+    case .concepts: "the search for concepts (which needs DINOv2)"
+    case .editedImages: "tests on edited images"
+    case .external(let path): "the test on \(path.inQuotes)"
+    }
   }
 }
 

@@ -13,6 +13,13 @@ extension ArmComparison {
     NumberText.difference(test?.difference.value, test?.difference.interval, metric.quantity.unit)
   }
 
+  /// The means of the worse and of the better arm, such as "60.0 % against 94.0 % in AUROC".
+  var loss: String {
+    let means = (gain < 0 ? [armMean, referenceMean] : [referenceMean, armMean]).map { metric.quantity.unit.text($0) }
+    return
+      "\(means[0]) against \(means[1]) in \(labelCount > 1 ? "mean " : "")\(metric.onAnyTestSet.phrase(in: arm.source))"
+  }
+
   /// Whether the tested difference deviates from the difference between the two arms' means. This happens if the paired
   /// test leaves out models that have no counterpart in the other arm.
   var omitsModels: Bool {

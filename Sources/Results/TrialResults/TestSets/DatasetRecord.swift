@@ -2,6 +2,7 @@ import Attribution
 import Datasets
 import Evaluation
 import Images
+import Models
 import Studies
 
 /// The facts that a report states about the user's own images in an experiment. They are stored with the results, so
@@ -26,6 +27,9 @@ package struct DatasetRecord: Codable, Sendable, Equatable {
 
   /// The test images of each fold of a cross-validation, or of the only split.
   package var folds: [TestImages]
+
+  /// The hashes of a fixed test split, which no model has; `nil` in a cross-validation, and before version 6.
+  package fileprivate(set) var testImageHashes: ImageHashes?
 
   /// The concepts, which are stored apart; `nil` if they were not looked for.
   package private(set) var concepts: ConceptRecord?
@@ -53,7 +57,7 @@ package struct DatasetRecord: Codable, Sendable, Equatable {
   }
 
   private enum CodingKeys: CodingKey {
-    case experiment, grouping, warnings, setupWarnings, unusableFiles, screening, folds
+    case experiment, grouping, warnings, setupWarnings, unusableFiles, screening, folds, testImageHashes
   }
 
   /// Returns whether the arrays of a stored record have consistent sizes, and match the number of classes of the
@@ -141,6 +145,7 @@ extension Study {
         folds: folds)
       record.unusableFiles = prepared.summary.unusableFiles
       record.screening = screening
+      if prepared.foldCount == nil { record.testImageHashes = ImageHashes(of: prepared.test) }
       record.setupWarnings = try experiment.wrongInferenceSettingsWarnings(on: setsByFold[0].training)
       record.setupWarnings += try experiment.leakageWarnings(
         test: setsByFold.map { used($0.test) }, validation: setsByFold.map { used($0.validation) })

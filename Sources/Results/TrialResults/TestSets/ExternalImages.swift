@@ -26,11 +26,13 @@ package struct ExternalImages {
   private let fingerprints: [UInt64]
   private var excluded: Set<Int> = []
 
-  /// Reads the images, and excludes those that the experiment's models may have been trained on.
+  /// Reads the images, and excludes those of the experiment.
+  /// - Parameter testImages: the experiment's own, which serve if its images are not available.
   /// - Throws: `DatasetError` if there are no images of the experiment's classes; `UnusableFiles` if some files are
   ///   unusable and may not be skipped.
   package init(
-    _ dataset: ExternalDataset, for experiment: Experiment, datasets: DatasetStore, warn: (String) -> Void
+    _ dataset: ExternalDataset, for experiment: Experiment, testImages: ImageHashes, datasets: DatasetStore,
+    warn: (String) -> Void
   ) throws {
     try self.init(
       dataset, preprocessing: experiment.source.sharedPreprocessing, progress: datasets.report, warn: warn)
@@ -38,9 +40,13 @@ package struct ExternalImages {
     guard let prepared = try? own.load(from: datasets) else {
       omissions.append(
         DatasetWarning("The study’s own images are not available, so that only exact copies are recognized."))
+      excludeOwn(Set(testImages.indices(in: images)))
+      excludePatients(in: testImages)
       return
     }
-    excludeImages(of: prepared)
+    let sets = [prepared.sets.all, prepared.sets.omitted].filter { $0.count > 0 }
+    excludeOwn(Set(sets.flatMap { images.copies(of: $0).enumerated().filter { $1 != nil }.map(\.offset) }))
+    excludePatients(in: ImageHashes(unionOf: sets.map(ImageHashes.init(of:))))
   }
 
   /// Reads the images for a model whose study is not available, and so does not compare them with the study's images.
@@ -122,34 +128,16 @@ package struct ExternalImages {
     exclude(
       known.indices(ofPatientsIn: images),
       because: """
-        training patients have the same names or DICOM IDs, and are taken for the same people; if they are not, give \
-        them others, or state the patients of this test set as `none`
+        patients of the study have the same names or DICOM IDs, and are taken for the same people; if they are not, \
+        give them others, or state the patients of this test set as `none`
         """)
   }
 
-  /// Excludes the patients that a model of the study may have been trained or validated on. In a cross-validation, this
-  /// applies to all of the study's patients.
-  private mutating func excludeImages(of dataset: PreparedDataset) {
-    let own = dataset.sets.all
-    let learnedCount = dataset.foldCount == nil ? own.count - dataset.test.count : own.count
-    let originals = images.copies(of: own)
-    let patients = images.imagesByPatient
-    // Images whose value of this label is unknown are omitted for this label, but the models of other labels were
-    // trained on them.
-    let others = dataset.labelSummaries.count > 1 ? dataset.sets.omitted : own.subset([])
-    let otherOriginals = others.count > 0 ? images.copies(of: others) : originals.map { _ in nil }
-    let copied = patients.filter { members in
-      members.contains { originals[$0].map { $0 < learnedCount } ?? (otherOriginals[$0] != nil) }
-    }
-    exclude(Array(copied.joined()), because: "the training images include them, their copies, or related images")
-    excludePatients(in: ImageHashes(unionOf: [own.subset(0..<learnedCount), others].map(ImageHashes.init(of:))))
-    let testedCount = includedImages.count { originals[$0] != nil }
-    if testedCount > 0 {
-      omissions.append(
-        DatasetWarning(
-          "\(testedCount) of the images are the study’s own test images, and say nothing about other sources.",
-          topic: .leak))
-    }
+  /// Excludes the patients of some images of the study. Its test images say nothing about other sources either.
+  private mutating func excludeOwn(_ own: Set<Int>) {
+    exclude(
+      Array(images.imagesByPatient.filter { !own.isDisjoint(with: $0) }.joined()),
+      because: "the study’s own images include them, their copies, or related images")
   }
 
   private mutating func exclude(_ indices: [Int], because reason: String) {

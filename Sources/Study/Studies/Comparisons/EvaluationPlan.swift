@@ -94,8 +94,8 @@ extension Experiment {
 
   package var findsConcepts: Bool { source.customDataset != nil && evaluation.skipsConcepts != true }
 
-  /// What the user has named as a shortcut, in the last arm that names any.
-  package var ignored: Ignored? { arms.compactMap(\.ignored).last }
+  /// What the user has named as a shortcut, in the last arm that names any and is not retired.
+  package var ignored: Ignored? { arms.filter { !isRetired($0) }.compactMap(\.ignored).last }
 
   /// The edits of the test images that the models take.
   package var edits: [Edit] { Edit.all.filter { evaluates(Metric($0.quantities[0])) } }

@@ -79,30 +79,39 @@ extension StudyDraft.Options {
     }
   }
 
-  /// Returns the options with the arms that earlier ones have added to a study, since it can only grow.
+  private var namedArms: [String] { ignored.map(\.armName) + (ignoresBorder ? [Self.centerName] : []) }
+
+  /// Returns the options with the arms that earlier ones have added to a study, since it can only grow. They are
+  /// retired if these options name others.
   package func keepingArms(of stored: Study?) -> Self {
-    let arms = stored?.experiments.first?.arms ?? []
+    let experiment = stored?.experiments.first
+    let arms = experiment?.arms ?? []
     var options = self
     options.ignored = (arms.compactMap { $0.ignored.flatMap { Ignored($0.names) } } + ignored).uniqued(by: \.names)
     options.ignoresBorder = ignoresBorder || arms.contains { $0.name == Self.centerName && $0.seesOnlyCenter }
+    options.retiredArms = options.namedArms.filter { name in
+      retiredArms == nil ? experiment?.retiredArms?.contains(name) == true : !namedArms.contains(name)
+    }
     return options
   }
 
-  /// Returns a note if the default arm does not ignore all that the user has named now, or had named last.
-  package func note(onNaming named: Ignored?) -> String? {
-    guard let named, let last = ignored.last else { return nil }
-    guard named == last else {
-      return "the newest arm, \(last.armName), stays the default; to predict with this one, add --arm \(named.armName)"
-    }
-    let dropped = (ignored.dropLast().last?.names ?? []).filter { !named.names.contains($0) }
+  /// Returns a note if the options name a new list, which lacks something that the study ignores so far.
+  package func note(after stored: Study?) -> String? {
+    guard let named = ignored.first, let experiment = stored?.experiments.first,
+      !experiment.arms.contains(where: { $0.name == named.armName })
+    else { return nil }
+    let dropped = (experiment.ignored?.names ?? []).filter { !named.names.contains($0) }
     let all = (dropped + named.names).joined(separator: ",")
     return dropped.isEmpty ? nil : "this arm does not ignore \(dropped.list("and")); for all, run with --ignore \(all)"
   }
 
-  /// Throws if the options add an arm, which heatsweep does not write into a user's own study file.
+  /// Throws if the options add or retire arms, which heatsweep does not write into a user's own study file.
   package func requireNothingIgnored(in path: String) throws {
+    guard retiredArms != nil else { return }
     let arms = (ignoresBorder ? [Self.centerArm] : []) + ignoringArms
-    guard !arms.isEmpty else { return }
+    guard !arms.isEmpty else {
+      throw HeatsweepError("--ignore none: \(path) is your own study file; list arms in its `retired_arms` instead")
+    }
     let lines = arms.yaml.split(separator: "\n").map { "`\($0)`" }.list("and")
     let setting = ignoresBorder ? ", and remove any `swap_test: never`" : ""
     throw HeatsweepError("--ignore: \(path) is your own study file; add \(lines) to its `arms` instead\(setting)")

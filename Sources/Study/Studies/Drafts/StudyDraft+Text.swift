@@ -10,10 +10,13 @@ extension StudyDraft {
 
   /// Returns the contents of the study file, which end with a checksum line; see `StudyFileChecksum`.
   package func fileText(after check: ConfounderCheckResult) -> String {
-    let experiment: [YAMLEntry] = [
+    var experiment: [YAMLEntry] = [
       .field("name", .text(name)), .field("data", .block(dataEntries(after: check))),
       .field("arms", .block(armEntries(after: check))),
     ]
+    if let names = options.retiredArms, !names.isEmpty {
+      experiment.append(.field("retired_arms", .list(names.map(YAMLValue.text)), comment: "of an earlier --ignore"))
+    }
     var entries: [YAMLEntry] = [
       .comment("Written by `\(command)` for \(scan.imageCount) images of \(scan.classes.count) classes."),
       .comment("For the next study, change the name and other settings, and run the command again."),

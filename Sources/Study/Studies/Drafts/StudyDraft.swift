@@ -29,6 +29,9 @@ package struct StudyDraft: Sendable {
     package var ignored: [Ignored] = []
     package var ignoresBorder = false
 
+    /// The names of those of these arms that the user has not named last; `nil` if `--ignore` is not given.
+    package var retiredArms: [String]?
+
     package init(
       model: String? = nil, epochs: Int? = nil, counterexamples: String? = nil, patients: PatientRule = .unstated
     ) {

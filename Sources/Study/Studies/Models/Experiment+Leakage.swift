@@ -9,7 +9,7 @@ extension Experiment {
   package func leakageWarnings(test: [ImageDataset], validation: [ImageDataset]) throws -> [DatasetWarning] {
     let arms = alternatives
     return try arms.compactMap(\.weights).uniqued().compactMap { file -> DatasetWarning? in
-      let trainingHashes = try file.trainingImages()
+      let trainingHashes = try file.privateImages() ?? file.trainingImages()
 
       func overlap(with folds: [ImageDataset], noun: String) -> String? {
         let count = folds.reduce(0) { $0 + trainingHashes.indices(in: $1).count }
@@ -32,7 +32,8 @@ extension Experiment {
         guard trainingHashes.isIncomplete else { return nil }
         return DatasetWarning(
           "It is unknown whether \(weights) were trained on test images.",
-          details: "To have that checked, export them with --with-image-hashes.", canOverturnConclusion: true)
+          details: "To have that checked, put the .private file of their export beside them.",
+          canOverturnConclusion: true)
       }
       return DatasetWarning(
         "Probabilities may be too confident: \(weights) have learned from \(images).",

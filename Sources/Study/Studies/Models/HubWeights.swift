@@ -78,10 +78,15 @@ package struct HubWeights: Sendable {
   ///     before the weights are downloaded.
   ///   - download: downloads the named file of the repository to `target`, or throws `MissingFile`.
   package func fetch(asTransformer: Bool = false, download: (_ file: String, _ target: URL) throws -> Void) throws {
+    try FileManager.default.createDirectory(
+      at: directory.deletingLastPathComponent(), withIntermediateDirectories: true)
+    try TemporaryFile.withDirectory(for: directory) {
+      try fetch(through: $0, asTransformer: asTransformer, download: download)
+    }
+  }
+
+  private func fetch(through staging: URL, asTransformer: Bool, download: (String, URL) throws -> Void) throws {
     let directory = directory
-    let staging = directory.deletingLastPathComponent().appending(path: ".\(UUID().uuidString)")
-    try FileManager.default.createDirectory(at: staging, withIntermediateDirectories: true)
-    defer { try? FileManager.default.removeItem(at: staging) }
     // The small configuration file is downloaded before the weights, so that a wrong repository name fails early.
     let configuration = staging.appending(path: WeightsConfiguration.timmFileName)
     try download(configuration.lastPathComponent, configuration)

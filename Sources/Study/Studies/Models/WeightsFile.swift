@@ -84,6 +84,12 @@ package struct WeightsFile: Codable, Sendable, Hashable {
     imageHashCount > 0 ? try trainingImages(in: contents()) : ImageHashes(isIncomplete: omitsImageHashes == true)
   }
 
+  /// Returns the hashes that the file's export has withheld; `nil` unless they are beside it. Trials do not read them,
+  /// so that all workers write the same models.
+  package func privateImages() throws -> ImageHashes? {
+    omitsImageHashes == true ? try PrivateHashes.read(for: URL(filePath: path)) { digest } : nil
+  }
+
   /// Returns the hashes of the training images that are recorded in `data`, the contents of the file.
   package func trainingImages(in data: Data) throws -> ImageHashes {
     try ImageHashes(metadata: metadata(in: data), of: path)

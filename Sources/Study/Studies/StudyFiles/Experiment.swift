@@ -39,6 +39,9 @@ package struct Experiment: Codable, Sendable, Equatable {
   /// The names of the arms that are left out, because the experiment's label has too few masks or has no groups.
   package var omittedArms: [String] = []
 
+  /// The names in the field `retired_arms`; `nil` without it.
+  package var retiredArms: [String]?
+
   package init(
     name: String, source: ImageSource, images: ImageCounts, trialsPerArm: Int, minValidationAccuracy: Double,
     arms: [Arm]
@@ -50,6 +53,8 @@ package struct Experiment: Codable, Sendable, Equatable {
     self.minValidationAccuracy = minValidationAccuracy
     self.arms = arms
   }
+
+  package func isRetired(_ arm: Arm) -> Bool { retiredArms?.contains { $0 == arm.name || $0 == arm.baseName } == true }
 
   /// The number of training images; in a cross-validation, the minimum over the folds.
   var minTrainingImageCount: Int { source.foldCounts?.map(\.training).min() ?? images.training }

@@ -122,6 +122,7 @@ extension Study {
     // A worker needs only the trial's own arm, and the numbers of images in its fold.
     var trialExperiment = experiment
     trialExperiment.arms = []
+    trialExperiment.retiredArms = nil
     if let folds = experiment.source.foldCounts {
       trialExperiment.images = folds[replicate % folds.count].limited(to: subset?.imagesPerSplit ?? .max)
     }

@@ -91,6 +91,11 @@ package final class StudyStore {
         + "wait until it has finished, or stop it")
   }
 
+  /// Throws the error of `lock` if another process is using the directory.
+  package static func requireUnlocked(_ directory: URL) throws {
+    if isLocked(directory) { _ = try lock(directory) }
+  }
+
   package static func isLocked(_ directory: URL) -> Bool {
     lockHolder(directory) != nil
   }

@@ -58,16 +58,11 @@ package final class TrialSession: Sendable {
     self.stateMachineCalls = stateMachineCalls
     let isShared = options.directory == nil && SharedDirectory.isShared(path: study.directory, nonce: study.nonce)
     sharedDirectory = isShared ? OutputDirectory(URL(filePath: study.directory)) : nil
-    let modelsDirectory: URL
-    if isShared {
-      modelsDirectory = OutputEntry.models.url(in: URL(filePath: study.directory))
-    } else {
-      // A worker may serve several studies, whose trials can have the same IDs.
-      modelsDirectory = options.stateDirectory.appending(path: String(fingerprint.prefix(16)))
-    }
+    let modelsDirectory =
+      isShared ? OutputEntry.models.url(in: URL(filePath: study.directory)) : options.modelsDirectory(of: study)
     directory = modelsDirectory.appending(path: assignment.trialID)
-    // The directory is named like a temporary file, so that `removeTemporaryFiles` removes it after a crash.
-    stagingDirectory = URL(filePath: DurableFile.temporaryPath(for: directory.appending(path: "outputFiles").path))
+    // The directory is named like a temporary file, so that `TemporaryFile.removeAll` removes it after a crash.
+    stagingDirectory = URL(filePath: TemporaryFile.path(for: directory.appending(path: "outputFiles").path))
   }
 
   package var trialNumber: Int { assignment.attempt.trialNumber }
@@ -252,7 +247,7 @@ package final class TrialSession: Sendable {
     if let sharedDirectory { _ = try sharedDirectory.file("\(OutputEntry.models.rawValue)/\(trialID)") }
     // If an earlier attempt is still running in this directory, it loses its temporary files and fails. That is
     // harmless, since this attempt replaces it.
-    DurableFile.removeTemporaryFiles(in: directory.path)
+    TemporaryFile.removeAll(in: directory)
     do {
       try stagingDirectory.makeDirectory(depth: usesSharedDirectory ? 3 : 0)
     } catch {

@@ -49,6 +49,11 @@ package struct WorkerOptions: Sendable {
   }
 
   var stateDirectory: URL { directory ?? UserDirectory.state }
+
+  /// A worker may serve several studies, whose trials can have the same IDs.
+  func modelsDirectory(of study: Welcome) -> URL {
+    stateDirectory.appending(path: String(study.fingerprint.prefix(16)))
+  }
 }
 
 /// A worker process: owns the connection to the coordinator, and runs trials. One instance per process.
@@ -154,7 +159,12 @@ package final class Worker {
     log.info("started", metadata: ["endpoint": "\(options.endpoint)", "process": "\(getpid())"])
     while true {
       try runStep(&poller, signals)
-      if let exit { return exit }
+      guard let exit else { continue }
+      // Trials that other workers have finished leave their checkpoints and example images here.
+      if exit == .complete, let study = stateMachine.welcome {
+        try? FileManager.default.removeItem(at: options.modelsDirectory(of: study))
+      }
+      return exit
     }
   }
 
@@ -232,7 +242,7 @@ package final class Worker {
       try connect(to: new)
       log.info("connecting to \(new.map(\.description).joined(separator: " or "))")
       try perform(stateMachine.didChangeAddress(at: now))
-    case .complete: exit = exit ?? .drained(reason: "the study is complete")
+    case .complete: exit = exit ?? .complete
     case nil: break
     }
   }

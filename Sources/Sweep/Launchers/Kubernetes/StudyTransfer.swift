@@ -75,7 +75,7 @@ package struct StudyTransfer {
     let name = URL(filePath: path).lastPathComponent
     let isInTrialFolder = path.wholeMatch(of: #/models/[^/]+/[^/]+/#) != nil
     let isCheckpoint = isInTrialFolder && name.hasPrefix(TrialFile.checkpointPrefix)
-    return isCheckpoint || DurableFile.isTemporary(name: name) || path == failurePath
+    return isCheckpoint || TemporaryFile.isTemporary(name: name) || path == failurePath
   }
 
   /// Returns the relative paths of the regular files at or below a relative path.

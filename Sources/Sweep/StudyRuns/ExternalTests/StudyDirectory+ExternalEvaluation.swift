@@ -16,11 +16,15 @@ extension StudyDirectory {
   @discardableResult package func test(
     on dataset: ExternalDataset, datasets: DatasetStore, warn: (String) -> Void, executor: ExternalTestJob.Executor
   ) throws -> Bool {
+    let stored = (try? storedDatasets()) ?? []
     let jobs = try study.experimentsByBaseName.compactMap { experiments -> ExternalTestJob? in
       let included = records.filter { $0.isIncluded && $0.trial.experiment.baseName == experiments[0].baseName }
       guard !included.isEmpty else { return nil }
       let models = try included.map(model(of:))
-      var images = try ExternalImages(dataset.withAbsolutePath, for: experiments[0], datasets: datasets, warn: warn)
+      let own = stored.filter { experiments.map(\.name).contains($0.experiment) }.compactMap(\.testImageHashes)
+      var images = try ExternalImages(
+        dataset.withAbsolutePath, for: experiments[0], testImages: ImageHashes(unionOf: own), datasets: datasets,
+        warn: warn)
       images.exclude(ImageHashes(unionOf: models.map(\.trainingImages)))
       guard experiments.contains(where: { images.labeled(for: $0) != nil }) else {
         throw HeatsweepError(

@@ -55,10 +55,7 @@ extension StudyDirectory {
         try DurableFile.rename(testsFile.path, to: backup)
         warn("\(testsFile.path): the file is damaged, and is kept as \(backup); repeat the tests on other test sets")
       }
-      for earlier in others where replaces(earlier, with: test) {
-        others.removeAll { $0.name == earlier.name }
-        warn("\(test.name): replaces the test set '\(earlier.name)', since most of their images are the same")
-      }
+      others.removeAll { isMoved($0, to: test) }
       var test = test
       test.name = Self.name(of: test, among: others)
       if let earlier = others.first(where: { $0.name == test.name }) { test.keepOtherModels(of: earlier) }
@@ -69,11 +66,10 @@ extension StudyDirectory {
     }
   }
 
-  /// Returns whether a test set is a new version of an earlier one at another location, which would otherwise count
-  /// twice. A study file may list both, for example with the labels of two readers.
-  private func replaces(_ earlier: ExternalTest, with test: ExternalTest) -> Bool {
-    let areListed = [earlier, test].allSatisfy { study.external.contains(where: $0.dataset.hasSameImages) }
-    return !areListed && !earlier.dataset.hasSameImages(as: test.dataset) && test.sharesMostImages(with: earlier)
+  /// Returns whether a test set is an earlier one at another location, which would otherwise count twice.
+  private func isMoved(_ earlier: ExternalTest, to test: ExternalTest) -> Bool {
+    !study.external.contains(where: earlier.dataset.hasSameImages) && !earlier.dataset.hasSameImages(as: test.dataset)
+      && earlier.predictions.allSatisfy { test.predictions[$0.key]?.labeledImages == $0.value.labeledImages }
   }
 
   /// Returns the previous name of a test set, or else the shortest suffix of its path, plus its file pattern, that
@@ -96,13 +92,7 @@ extension StudyDirectory {
   }
 }
 
-extension ExternalTest {
-  /// Returns whether more than half of the images of each test are in the other one, whatever their paths and labels.
-  fileprivate func sharesMostImages(with other: ExternalTest) -> Bool {
-    predictions.keys.contains { experiment in
-      // Blank images have the fingerprint 0.
-      let sets = [self, other].map { Set($0.predictions[experiment]?.fingerprints ?? []).subtracting([0]) }
-      return 2 * sets[0].intersection(sets[1]).count > max(sets[0].count, sets[1].count)
-    }
-  }
+extension ExternalTest.Predictions {
+  /// The pixels and the class of each image, whatever their paths.
+  fileprivate var labeledImages: Set<[UInt64]> { Set(zip(fingerprints, trueClasses).map { [$0, UInt64($1)] }) }
 }

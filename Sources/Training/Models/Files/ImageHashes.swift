@@ -60,12 +60,18 @@ package struct ImageHashes: Sendable, Hashable {
   /// No hashes, and only the fact that there were some.
   var withheld: ImageHashes { ImageHashes(isIncomplete: isIncomplete || count > 0) }
 
+  /// Adds the hashes that an export has withheld.
+  package mutating func complete(with withheld: ImageHashes) {
+    self = ImageHashes(unionOf: [self, withheld])
+    isIncomplete = withheld.isIncomplete
+  }
+
   /// The warning for a test set; `nil` unless `isIncomplete`.
   package var testWarning: String? {
     guard isIncomplete else { return nil }
     return """
-      Training images among these cannot be left out, since the model or its initial weights were exported without \
-      --with-image-hashes.
+      Training images among these cannot be left out without the .\(PrivateHashes.fileExtension) file of the model or of \
+      its initial weights.
       """
   }
 
@@ -88,4 +94,12 @@ package struct ImageHashes: Sendable, Hashable {
       (0..<count).map { UInt64(littleEndian: bytes.loadUnaligned(fromByteOffset: 8 * $0, as: UInt64.self)) }
     }
   }
+}
+
+extension ImageHashes: Codable {
+  package init(from decoder: any Decoder) throws {
+    try self.init(metadata: [String: String](from: decoder), of: "hashes")
+  }
+
+  package func encode(to encoder: any Encoder) throws { try metadata.encode(to: encoder) }
 }

@@ -64,6 +64,15 @@ extension Experiment {
       `balanced_accuracy`, `auroc`, `worst_group_accuracy` or `loss`.
       """
     ) { $0.evaluation = try EvaluationPlan($1) },
+    Setting(
+      "retired_arms",
+      """
+      A list of arms that stay in the tables, but are never [chosen](statistics.md#the-choice-of-the-model). Their \
+      `ignore` no longer names a shortcut.
+      """
+    ) {
+      $0.retiredArms = try $1.items(expected: "names of arms").map { try $0.text(expected: "an arm") { _ in true } }
+    },
   ]
 
   package static let fields =
@@ -117,6 +126,9 @@ extension Experiment {
     if let field = fields["final_trials"], !arms.contains(where: \.samplesTunedHyperparameters) {
       throw field.error(
         "no arm of `\(name)` searches; give a setting a range or a `{choice: [...]}`, or use `trials_per_arm`")
+    }
+    for item in try fields["retired_arms"]?.items(expected: "names of arms") ?? [] {
+      _ = try item.choice(among: arms.flatMap { [$0.name, $0.baseName] }.filter { !$0.isEmpty }.uniqued())
     }
     usedPrecision = precision?.format ?? .int16
     if runsSwapTest, evaluation.metric == .score { evaluation.validatesSwaps = true }
