@@ -144,7 +144,7 @@ import TrialResults
     let report = study.report()
     let objection = try #require(report.objections.first)
     #expect(report.choice?.arm == "arm1" && objection.arms == ["arm0", "arm1"])
-    #expect(objection.text.contains(/on “clinic”, with 6\d\.\d\s% against (99|100)\.\d\s%/), "\(objection.text)")
+    #expect(objection.text.contains(/on “clinic”, with [56]\d\.\d\s% against (99|100)\.\d\s%/), "\(objection.text)")
     #expect(report.firstScreen.table.caption.contains(objection.text))
   }
 

@@ -39,6 +39,7 @@ extension EndToEndTests {
         name: scans
         model: {layers: [conv 3x3x4, pool, global average, dense 2]}
         epochs: 10
+        evaluation: {concepts: false}
         learning_rate: 2e-2
         trials_per_arm: 3
         experiments:
@@ -70,6 +71,26 @@ extension EndToEndTests {
 
       try sandbox.succeed("check", "scans.yaml", "--output", "checked")
       #expect(sandbox.text("checked/data.html").contains("M4 4h24v24h-24z"))
+    }
+
+    @Test func `predict and export ask for an arm once the default one has lost on external images`() throws {
+      try run(region: "", arms: "{name: baseline}, {name: center, mitigation: recommended}")
+      // Only the mark tells these classes apart.
+      var random = RandomGenerator(seed: 2)
+      for image in 0..<80 {
+        let isIll = image.isMultiple(of: 2)
+        let pixels = (0..<32 * 32).map { pixel -> UInt8 in
+          let isInside = (8..<24).contains(pixel / 32) && (8..<24).contains(pixel % 32)
+          return isIll && pixel / 32 < 4 ? 255 : UInt8((isInside ? 130 : 20) + random.uniform(below: 40))
+        }
+        try write(pixels, to: "clinic/\(isIll ? "ill" : "healthy")/\(image).png")
+      }
+      try sandbox.succeed("test", "output", "clinic", "--patients", "none")
+      for command in [["predict", "output", "new"], ["export", "output", "--output", "model.heatsweep"]] {
+        let texts = ["“center” is worse than the baseline on “clinic”, with ", "--arm baseline or --arm center"]
+        try expectSingleLineError(try sandbox.start(command), texts)
+        try sandbox.succeed(command + ["--arm", "center"])
+      }
     }
 
     @Test func `list of values is selected by the swap accuracy too`() throws {

@@ -164,6 +164,7 @@ extension EndToEndTests {
       try run("run study.yaml --output other")
       #expect(try profiles("other") == profiles("output"))
 
+      try FileManager.default.removeItem(at: sandbox.root.appending(path: "baseline.heatsweep.private"))
       let audit = try run("test baseline.heatsweep scans/train --patients none")
       let page = sandbox.root.appending(path: "heatsweep-audit-baseline-train/report.html")
       #expect(try String(contentsOf: page, encoding: .utf8).contains("Concept 1"))
@@ -291,7 +292,7 @@ extension EndToEndTests {
         #expect(screen.contains("* \(arm) "), "\(option): \(screen)")
       }
       #expect(try sandbox.results().values.map { $0["attempts"] } == ["1", "1"])
-      try expectSingleLineError(try sandbox.start(["run", "scans", "--ignore", "none,1"]), ["or only none"], code: 64)
+      #expect(try sandbox.run("run", "scans", "--ignore", "none,1").errors.contains("or only none, found 'none,1'"))
     }
 
     @Test func `second command is told that the directory is in use, and leaves the study file alone`() throws {

@@ -166,7 +166,7 @@ extension EndToEndTests {
     }
 
     @Test func `folder stands for the study that was run last`() throws {
-      for (folder, patients) in [("photos", 0..<24), ("more", 100..<112)] {
+      for (folder, patients) in [("photos", 0..<24), ("more", 100..<112), ("new", 200..<212)] {
         try GeneratedScans().write(patients, to: sandbox.root.appending(path: folder), hasMasks: false)
         try FileManager.default.removeItem(at: sandbox.root.appending(path: "\(folder)/images.csv"))
       }
@@ -179,7 +179,7 @@ extension EndToEndTests {
       try run()
       try run("--counterexamples", "more")
       for command in [
-        try sandbox.succeed("predict", "photos", "more"), try sandbox.succeed("test", "photos", "more"),
+        try sandbox.succeed("predict", "photos", "more"), try sandbox.succeed("test", "photos", "new"),
         try sandbox.succeed("export", "photos", "--output", "model.onnx"),
       ] {
         #expect(command.errors.contains("using the study photos-2 in heatsweep-output-photos-2: "), "\(command.errors)")

@@ -189,7 +189,7 @@ extension EndToEndTests {
       let summary = try sandbox.summary()
       #expect(summary.findings[0] == "shortcut" && summary.finding.contains("“framed”"), "\(summary.finding)")
       let test = try sandbox.start(["test", "output", "new/labels.csv"])
-      #expect(try test.waitForExit() == 0 && test.errors.contains("3 of 30 images do not count: training patients"))
+      #expect(try test.waitForExit() == 0 && test.errors.contains("3 of 30 images do not count: patients of the study"))
     }
 
     @Test func `volumes with an uncertain label and slices outside their masks are divided into folds`() throws {

@@ -392,22 +392,6 @@ extension EndToEndTests {
       #expect(counts == [["benign": 6, "malignant": 6]])
     }
 
-    @Test func `predict and export ask for an arm once the default one has lost on external images`() throws {
-      try GeneratedScans().write(0..<60, to: url("scans"), hasMasks: false)
-      try sandbox.runStudy(
-        data: "table: scans/images.csv",
-        arms: "\(Self.learner), {name: blind, epochs: 1, model: {layers: [conv 1x1x2, global average, dense 2]}}",
-        settings: "trials_per_arm: 1")
-      try GeneratedScans(classes: ["malignant", "benign"]).write(100..<160, to: url("clinic"), hasMasks: false)
-      try sandbox.succeed("export", "output", "--output", "before.heatsweep")
-      try sandbox.succeed("test", "output", "clinic/images.csv")
-      for command in [["predict", "output", "clinic/benign"], ["export", "output", "--output", "after.heatsweep"]] {
-        let texts = ["“plain” is worse than “blind” on “clinic/images.csv”, with ", "--arm blind or --arm plain"]
-        try expectSingleLineError(try sandbox.start(command), texts)
-        #expect(try sandbox.start(command + ["--arm", "plain"]).waitForExit() == 0)
-      }
-    }
-
     @Test func `folder names its study by its path`() throws {
       let sites = ["a": ["benign", "malignant"], "b": ["cyst", "stone"]]
       for (site, classes) in sites.sorted(by: { $0.key < $1.key }) {

@@ -42,9 +42,9 @@ package struct ModelChoice: Codable, Sendable, Equatable {
 
   /// Returns `nil` if the arm has no model.
   /// - Parameter favorite: the `ExperimentAnalysis.favoredArm`.
-  init?(in experiment: ExperimentAnalysis, favorite: ArmAnalysis) {
+  init?(in experiment: ExperimentAnalysis, favorite: ArmAnalysis, among candidates: [ArmAnalysis]) {
     let leaderboard = experiment.leaderboard
-    let better = experiment.challenges.filter { $0.verdict == .better }
+    let better = experiment.challenges.filter { $0.verdict == .better && candidates[named: $0.arm.name] != nil }
     let winner = better.sorted { $0.arm.name < $1.arm.name }.max { $0.gain < $1.gain }?.arm
     let name = (winner ?? favorite).name
     guard let configuration = leaderboard.ranking.best(where: { $0.name == name }) else { return nil }
@@ -112,11 +112,11 @@ extension ExperimentAnalysis {
       .verdict
   }
 
-  /// Compares the other candidates with an arm by the `selectionMetric`, except those whose verdict is "worse". Of a
-  /// list of values, only the best one in validation takes part.
-  func challenges(to favorite: ArmAnalysis, among candidates: [ArmAnalysis], margin: Double) -> [ArmComparison] {
+  /// Compares the other arms with an arm by the `selectionMetric`, except those whose verdict is "worse". Of a list of
+  /// values, only the best one in validation takes part.
+  func challenges(to favorite: ArmAnalysis, margin: Double) -> [ArmComparison] {
     let trained = arms.filter { !$0.included.isEmpty }
-    let all = candidates.filter { $0.name != favorite.name && isBestOfList($0) && verdict(on: $0) != .worse }.map {
+    let all = trained.filter { $0.name != favorite.name && isBestOfList($0) && verdict(on: $0) != .worse }.map {
       ArmComparison([($0, favorite)], by: selectionMetric, experiment: name, role: .choice)
     }
     let count = testCount(of: trained.filter { $0.settings.baseName != favorite.settings.baseName }) * source.labelCount

@@ -7,6 +7,7 @@ import Foundation
 import Launchers
 import Models
 import Report
+import Studies
 import TrialResults
 
 /// The report of a study, and its conclusions: one per experiment, beginning with the one that answers the study's
@@ -154,10 +155,12 @@ extension StudyDirectory {
       externalTests: inputs.externalTests, warnings: inputs.warnings,
       versions: .current, hosts: stored.hosts, expectsMoreResults: isRunning, resultsDigest: inputs.digest
     ) { experiment in
-      // Nothing can be added to a study with removed features.
+      // Earlier versions had no such tests, and nothing can be added to a study with removed features.
+      let isEarlier = experiment.source.customDataset?.settings.predatesVersion5 == true && experiment.concepts == nil
       guard stored.header.removedFeatures.text == nil else { return [] }
-      let lacksConcepts = experiment.settings.findsConcepts && experiment.concepts == nil
-      let lacksEdits = Edit.Stage.allCases.contains { !pendingEdits(of: $0, in: experiment, after: edits).isEmpty }
+      let lacksConcepts = !isEarlier && experiment.settings.findsConcepts && experiment.concepts == nil
+      let lacksEdits =
+        !isEarlier && Edit.Stage.allCases.contains { !pendingEdits(of: $0, in: experiment, after: edits).isEmpty }
       return (lacksConcepts ? [.concepts] : []) + (lacksEdits ? [.editedImages] : [])
         + untested.map { .external(path: URL(filePath: $0.path).lastPathComponent) }
     }

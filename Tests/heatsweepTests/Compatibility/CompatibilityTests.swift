@@ -30,7 +30,8 @@ extension EndToEndTests {
 
     /// Writes the tables of an output directory again, and expects all that a release has written into them.
     /// Since 5.0, their intervals count patients, and the first screen marks the ensemble on an external test set. If
-    /// that is small, it takes nothing from models that beat chance before.
+    /// that is small, it takes nothing from models that beat chance before. Since 6.0, the finding compares the chosen
+    /// arm if that ignores something.
     private func expectSameTables(in sandbox: StudySandbox, hasPatientsBefore5: Bool) throws {
       let files = Self.tables.map(sandbox.file)
       let promised = try files.map { try PromisedOutput($0) }
@@ -39,12 +40,16 @@ extension EndToEndTests {
       }
       try sandbox.succeed("report", "output", "--format", "json")
       for (file, old) in zip(files, promised) {
-        let broken = try old.brokenPromises(in: PromisedOutput(file)).filter { line in
+        var broken = try old.brokenPromises(in: PromisedOutput(file)).filter { line in
           let isInterval = file.pathExtension == "csv" && line.contains(/^\w+_(lower|upper)\[\d+\] was/)
           let isOfExternalSet =
             line.hasSuffix("was * recommended, and is recommended")
             || line.hasPrefix(".trials_at_chance[") && sandbox.exists("external.json")
           return !(hasPatientsBefore5 && (isInterval || isOfExternalSet))
+        }
+        let comparison = ".conclusions[1].findings[1].comparison.difference."
+        if broken.contains("\(comparison)arm was center, and is ignoring") {
+          broken.removeAll { $0.hasPrefix(comparison) }
         }
         #expect(broken == [], "\(file.lastPathComponent)")
       }

@@ -88,7 +88,8 @@ package struct SlurmSession {
   func submit() throws {
     guard try !session.studyRun.hasEnded() else {
       let path = session.directory.relativePath.shellWord
-      if try StudyDirectory(session.directory).report().conclusions.contains(where: { !$0.missingTests.isEmpty }) {
+      let conclusions = try StudyDirectory(session.directory).report().conclusions
+      if lacksConcepts || conclusions.contains(where: { !$0.missingTests.isEmpty }) {
         Logger.console.notice("to add the missing tests to its report, run: heatsweep run \(path) --local")
       }
       Logger.console.info(

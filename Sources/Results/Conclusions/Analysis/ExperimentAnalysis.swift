@@ -77,8 +77,8 @@ package struct ExperimentAnalysis: Sendable {
     let margin = study.equivalenceMargin
     let candidates = candidates(margin: margin)
     guard let favorite = favoredArm(among: candidates) else { return }
-    if isFinished { challenges = challenges(to: favorite, among: candidates, margin: margin) }
-    choice = ModelChoice(in: self, favorite: favorite)
+    if isFinished { challenges = challenges(to: favorite, margin: margin) }
+    choice = ModelChoice(in: self, favorite: favorite, among: candidates)
     defeats = externalDefeats(margin: margin)
     if isFinished, chosenArm.name != mainReference.name { findShortcuts(in: study) }
   }

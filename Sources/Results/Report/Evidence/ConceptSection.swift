@@ -28,8 +28,11 @@ struct ConceptSection {
         ConceptFigure.table(of: experiment.concepts?.concepts.all ?? [], tests: arms.map { ($0.name, $0.conceptTests) })
       ]
     }
+    let lacksConcepts = analysis.counts.pending == 0 && main.settings.findsConcepts && main.concepts == nil
+    let note =
+      "The concepts are missing. `heatsweep run` looks for them when the trials have ended, if it can get DINOv2."
     return Section(
       id: "concepts", title: "Concepts", style: .finding,
-      blocks: figures.blocks + tables)
+      blocks: figures.blocks + tables + (lacksConcepts ? [.paragraph(RichText(markingCodeIn: note))] : []))
   }
 }

@@ -180,10 +180,14 @@ extension TaskAnalysis {
         where a shortcut misleads.
         """
     }
-    guard let favorite = experiment.challenges.first?.reference else {
-      let isNamed = !hasLabels && experiment.chosenArm.settings.ignored != nil
-      return start + (isNamed ? ": it ignores what you have named." : ".")
+    if !hasLabels, choice.reason == .default, experiment.chosenArm.settings.ignored != nil, armNames.count > 1 {
+      return "\(start): it ignores what you have named."
     }
+    if !hasLabels, choice.reason == .default, let retired = experiment.settings.retiredArms {
+      return
+        "\(start): it is the default, and \(retired.map(\.inQuotes).shortList(maxCount: 3)) \(retired.count > 1 ? "are" : "is") retired."
+    }
+    guard let favorite = experiment.challenges.first?.reference else { return "\(start)." }
     let metric = (testSet.name == nil ? "" : "internal ") + experiment.selectionMetric.phrase(in: source)
     let hasBound = experiment.arms.contains { $0.isUpperBound(experiment.selectionMetric) }
     let correction = experiment.challenges.count > 1 ? ", corrected for the number of arms" : ""

@@ -12,11 +12,11 @@ extension TaskAnalysis {
     guard !arms.contains(where: { Reliance(of: $0) != nil }) else {
       return source.region.centerBox != nil && source.stampedClass == nil ? BorderText.limit : nil
     }
-    guard !experiment.settings.findsConcepts else {
+    let gap = "Without all tests, shortcuts in the images may go unnoticed."
+    guard !conclusion.missingTests.contains(where: [.concepts, .editedImages].contains) else { return gap }
+    guard experiment.concepts == nil else {
       // The framing is always tested.
-      guard experiment.concepts != nil, experiment.chosenArm.mean(of: Metric(.framingAccuracy)) != nil,
-        conclusion.missingTests.allSatisfy({ if case .external = $0 { true } else { false } })
-      else { return "Without all tests, shortcuts in the images may go unnoticed." }
+      guard experiment.chosenArm.mean(of: Metric(.framingAccuracy)) != nil else { return gap }
       guard experiments.flatMap(\.followings).isEmpty else { return nil }
       let isTested = experiments.contains {
         $0.settings.ignored?.numbers.isEmpty == false

@@ -89,9 +89,11 @@ extension StudyDraft.Options {
     var options = self
     options.ignored = (arms.compactMap { $0.ignored.flatMap { Ignored($0.names) } } + ignored).uniqued(by: \.names)
     options.ignoresBorder = ignoresBorder || arms.contains { $0.name == Self.centerName && $0.seesOnlyCenter }
-    options.retiredArms = options.namedArms.filter { name in
-      retiredArms == nil ? experiment?.retiredArms?.contains(name) == true : !namedArms.contains(name)
-    }
+    let retired = experiment?.retiredArms ?? []
+    // The center is only a guess, which replaces no named concepts unless the user returns to it.
+    let keepsChoice = retiredArms == nil || (ignoresBorder && ignored.isEmpty && !retired.contains(Self.centerName))
+    options.retiredArms =
+      keepsChoice ? retired.filter(options.namedArms.contains) : options.namedArms.filter { !namedArms.contains($0) }
     return options
   }
 
