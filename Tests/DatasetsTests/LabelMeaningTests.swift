@@ -31,13 +31,13 @@ import Testing
     return Dictionary(grouping: areas, by: \.self).mapValues(\.count)
   }
 
-  @Test func `spaces separate labels only if the study file says so, and otherwise get a warning`() throws {
+  @Test func `spaces separate labels only if the study file says so, and otherwise are a doubt`() throws {
     try withTable("label") {
       [$0 < 60 ? "healthy" : "No Finding", "scab", "spot", "scab spot"][$0 % 4]
     } check: { folder in
       let unstated = try dataset(of: "scab", "table: t.csv\nlabels: [scab, spot]", in: folder)
       #expect(unstated.sets.all.classIndices.reduce(0, +) == 30)
-      #expect(unstated.seriousWarnings.contains(#"set `label_separator: " "`"#))
+      #expect(unstated.misreadings.contains(#"set `label_separator: " "`"#))
       let stated = try dataset(of: "scab", "table: t.csv\nlabels: [scab, spot]\nlabel_separator: ' '", in: folder)
       #expect(stated.sets.all.classIndices.reduce(0, +) == 60 && stated.seriousWarnings == "")
       #expect(!stated.labelSummaries.map(\.name).contains("Finding"))
@@ -66,12 +66,12 @@ import Testing
     }
   }
 
-  @Test func `list of labels has the same missing values as a column, and the same warning about blanks`() throws {
+  @Test func `list of labels has the same missing values as a column, and the same doubt about blanks`() throws {
     try withTable("label") {
       ["Edema", "Mass|Edema", "No Finding", "Mass", "unknown", ""][$0 % 6]
     } check: { folder in
       let unstated = try dataset(of: "Edema", "table: t.csv\nlabels: [Edema]", in: folder)
-      #expect(unstated.sets.all.count == 100 && unstated.seriousWarnings.contains("Blank cells"))
+      #expect(unstated.sets.all.count == 100 && unstated.misreadings.contains("Blank cells"))
       let stated = try dataset(of: "Edema", "table: t.csv\nlabels: [Edema]\nlabel_values: {'': missing}", in: folder)
       #expect(stated.sets.all.count == 80 && !stated.seriousWarnings.contains("Blank cells"))
     }
@@ -252,7 +252,7 @@ import Testing
       let model = Preprocessing(try settings(yaml, in: folder.url), format: format).shared(byLabels: ["Edema"])
       let list = try ImageList(ExternalDataset(path: folder.url.appending(path: "t.csv").path), for: model)
       #expect(list.omissions.contains { $0.text.contains("`-1` is read as negative") } == isSaid)
-      #expect(list.omissions.contains { $0.text.hasPrefix("Blank cells") })
+      #expect(list.obstacle?.hasPrefix("Blank cells") == true)
     }
   }
 

@@ -5,7 +5,7 @@ import Images
 import StudyTestKit
 import Testing
 
-/// Patients have exactly one source. The datasets have 12 patients with two images each.
+/// Images that any source calls one patient stay together. The datasets have 12 patients with two images each.
 @Suite struct PatientSourceTests {
   private static let paths = (0..<24).map { "\(["a", "b"][$0 / 2 % 2])/p\(10 + $0 / 2)_\($0 % 2).png" }
 
@@ -22,24 +22,30 @@ import Testing
   private static let column = "table: t.csv\ncolumns: {patient: person}"
   private static let pattern = "patients: '{patient}_*'"
 
-  @Test(arguments: [
-    (field + "\n" + column, "`{patient}` in the paths and the column `person`"),
-    (field + "\ntable: standard.csv", "`{patient}` in the paths and the column `patient`"),
-    (field + "\n" + pattern, "`{patient}` in the paths and the pattern `{patient}_*` in `patients`"),
-    (field + "\npatients: none", "`{patient}` in the paths and `none` in `patients` or --patients"),
-    (column + "\n" + pattern, "the column `person` and the pattern `{patient}_*` in `patients`"),
-    (column + "\npatients: none", "the column `person` and `none` in `patients` or --patients"),
-  ])
-  func `two sources are an error that names both`(yaml: String, sources: String) throws {
+  @Test(arguments: [(field, "`{patient}` in the paths"), (column, "the column `person`")])
+  func `none does not overrule a stated source`(yaml: String, source: String) throws {
     try withImages { folder in
-      let problem = try #require(folder.message(yaml))
-      #expect(problem.contains("the patients are stated by \(sources). Keep one"), "\(problem)")
+      let problem = try #require(folder.message(yaml + "\npatients: none"))
+      #expect(problem.contains("the patients are stated by \(source), and as `none`"), "\(problem)")
+    }
+  }
+
+  /// The column joins the second image of every other patient with the first image of the next.
+  @Test(arguments: [field + "\n" + column, column + "\n" + pattern])
+  func `stated sources are joined, and each name still identifies its patient`(yaml: String) throws {
+    try withImages { folder in
+      let rows = Self.paths.enumerated().map { "\($1),\($1.prefix(1)),v\($0 % 4 == 2 ? $0 - 1 : $0)" }
+      try folder.write("image,label,person", rows, to: "t.csv")
+      let prepared = try folder.prepare(yaml)
+      #expect(prepared.account.size == "24 images of 6 patients")
+      #expect(prepared.dividedCount { (Int($0.dropFirst(3).prefix(2)) ?? 0) / 2 } == 0)
+      #expect(Set(prepared.sets.all.patientHashes.joined()).count == 12 + 18)
     }
   }
 
   @Test func `array of patients is a source too`() {
     let problem = message { _ = try DatasetLister(settings("npz: arrays/all.npz\npatients: none")).manifest() }
-    #expect(problem?.contains("the patients are stated by the array `patients` and ") == true, "\(problem ?? "")")
+    #expect(problem?.contains("the patients are stated by the array `patients`, and ") == true, "\(problem ?? "")")
   }
 
   @Test(arguments: [(field, "the paths"), (column, "column person"), ("folder: .\n" + pattern, "{patient}_*")])
@@ -125,23 +131,50 @@ import Testing
     } check: { folder in
       let prepared = try folder.prepareByConvention()
       #expect(prepared.account.size == "24 images of 14 patients" && !prepared.summary.arePatientsStated)
-      #expect(prepared.seriousWarnings.contains("in their DICOM headers count as separate patients: 4."))
+      #expect(prepared.seriousWarnings.contains("count as separate patients: 4,"))
     }
   }
 
-  @Test(arguments: [(pattern, 2, false), (pattern, 1, true), (pattern, 4, true), ("patients: none", 2, true)])
-  func `DICOM headers that contradict the stated patients cause a warning, and change nothing`(
-    line: String, filesPerID: Int, contradicts: Bool
+  @Test(arguments: [(pattern, 1, 12), (pattern, 4, 6), ("patients: none", 2, 12), ("patients: '{patient}.*'", 2, 12)])
+  func `DICOM headers join the stated patients, unless they are ignored or the study has begun`(
+    line: String, filesPerID: Int, patientCount: Int
   ) throws {
     let yaml = "folder: .\n\(line)"
-    var expected: [DatasetSplit: [String]] = [:]
-    try withHeaders(id: { _ in "" }, check: { expected = try $0.prepare(yaml).names })
+    var unjoined: [DatasetSplit: [String]] = [:]
+    try withHeaders(id: { _ in "" }, check: { unjoined = try $0.prepare(yaml).names })
     try withHeaders {
-      "id\($0 / filesPerID)"
+      "SECRET\($0 / filesPerID)"
     } check: { folder in
       let prepared = try folder.prepare(yaml)
-      #expect(prepared.seriousWarnings.contains("The DICOM headers contradict the stated patients") == contradicts)
-      #expect(prepared.names == expected)
+      #expect(prepared.account.size == "24 images of \(patientCount) patients" && !prepared.hasWarning("DICOM"))
+      #expect(prepared.dividedCount { (Self.paths.firstIndex(of: $0.dropLast(3) + "png") ?? 0) / filesPerID } == 0)
+      #expect(!String(decoding: prepared.file, as: UTF8.self).lowercased().contains("secret"))
+      #expect(try folder.prepare(yaml + "\nignore_dicom_patients: true").names == unjoined)
+      var begun = try settings(yaml, in: folder.url)
+      let stored = String(decoding: try JSONEncoder().encode(begun), as: UTF8.self).replacing(
+        "headerPatients", with: "x")
+      begun.keepPatients(of: try JSONDecoder().decode(DatasetSettings.self, from: Data(stored.utf8)))
+      let kept = try begun.prepare(seed: 1)
+      #expect(kept.names == unjoined && kept.hasWarning("DICOM headers are in several splits") == (filesPerID > 1))
+    }
+  }
+
+  @Test(arguments: [("{site}", 12), ("*", 6)])
+  func `DICOM headers join images only within a site`(field: String, count: Int) throws {
+    try withHeaders {
+      $0 < 12 ? "north/" : "south/"
+    } id: {
+      "id\($0 % 12 / 2)"
+    } check: { folder in
+      #expect(try folder.prepare("images: '\(field)/{label}/*.dcm'").account.size == "24 images of \(count) patients")
+    }
+  }
+
+  @Test func `error of too few patients says how to ignore the DICOM headers`() throws {
+    try withHeaders {
+      "scanner\($0 % 2)"
+    } check: { folder in
+      #expect(folder.message("folder: .\n" + Self.pattern)?.contains("`ignore_dicom_patients: true`") == true)
     }
   }
 
@@ -171,20 +204,6 @@ import Testing
     }
   }
 
-  @Test(arguments: [("{patient}.dcm", true), ("{patient}_*", false)])
-  func `numbers that restart in each class are no patients`(pattern: String, isRefused: Bool) throws {
-    try ImageFolder.withNoise([]) { folder in
-      for number in 0..<48 {
-        // The IDs are those of sites if the pattern is right.
-        let name = isRefused ? "\(number % 24)" : "\(number / 2)_\(number % 2)"
-        let file = noisyDICOM(seed: number, patient: "id\(number / (isRefused ? 4 : 24))")
-        try folder.write(file, to: "\(number < 24 ? "a" : "b")/\(name).dcm")
-      }
-      let obstacle = try folder.prepare("folder: .\npatients: '\(pattern)'").summary.leakObstacle
-      #expect((obstacle?.contains("a column `patient`") == true) == isRefused, "\(obstacle ?? "")")
-    }
-  }
-
   @Test func `copy takes its patient of the DICOM headers out of the test`() throws {
     let parent = { (number: Int) in number < 16 ? "train/" : "test/" }
     try withHeaders(in: parent) {
@@ -196,12 +215,13 @@ import Testing
     }
   }
 
-  @Test func `patient of the DICOM headers in two given splits is left out of the test`() throws {
+  @Test(arguments: ["", "patients: none", "patients: '{patient}.*'"])
+  func `patient of the DICOM headers in two given splits is left out of the test`(line: String) throws {
     let parent = { (number: Int) in number < 17 ? "train/" : "test/" }
     try withHeaders(in: parent) {
       "id\($0 / 2)"
     } check: { folder in
-      let prepared = try folder.prepareByConvention()
+      let prepared = try folder.prepare("folder: .\n" + line)
       #expect(prepared.hasWarning("1 image has a patient who is also in another split"))
       #expect(
         prepared.test.count == 6 && prepared.omitted.names == ["test/" + Self.paths[17].replacing("png", with: "dcm")])

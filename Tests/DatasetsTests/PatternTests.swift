@@ -472,7 +472,7 @@ import Testing
     }
   }
 
-  @Test func `table of one folder causes a warning if it is joined to others with the same numbers`() throws {
+  @Test func `table of one folder is a doubt if it is joined to others with the same numbers`() throws {
     try LesionFolder.with { set in
       for name in ["set 1", "set 2"] {
         try set.write(images: "\(name)/N.png", masks: "\(name)/N_mask.png")
@@ -482,7 +482,7 @@ import Testing
       let one = "images: set 2/{id}.png\nmasks: set 2/{id}_mask.png\n\(table)"
       expectLesions(try set.folder.prepare(one), images: "N.png")
       let both = "images: '*/{id,\\d+}.png'\n\(table)"
-      #expect(try set.folder.prepare(both).hasWarning("Rows of the table that apply to several files: 12"))
+      #expect(try set.folder.prepare(both).misreadings.contains("get their label from one row: 24"))
     }
   }
 }

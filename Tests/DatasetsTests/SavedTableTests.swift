@@ -37,13 +37,14 @@ import Testing
     ][random.uniform(below: 4)]
   }
 
-  /// Has shared and inline strings, and leaves out empty cells and rows.
+  /// Has shared and inline strings, and leaves out empty cells and rows. A cell such as ` t='b'>` is XML.
   private func workbook(of rows: [[String]], using random: inout RandomGenerator) -> Data {
     var strings: [String] = []
     let lines = rows.enumerated().map { line, cells in
       let texts = zip("ABCDEFGHIJ", cells).filter { !$1.isEmpty }.map { letter, cell in
         let text = "<t>\(cell.replacing("&", with: "&amp;").replacing("<", with: "&lt;"))</t>"
         let start = "<c r='\(letter)\(line + 1)'"
+        if cell.hasPrefix(" t=") { return "\(start)\(cell)</c>" }
         guard random.uniform() < 0.5 else { return "\(start) t='inlineStr'><is>\(text)</is></c>" }
         strings.append("<si><r>\(text)</r><rPh><t>sound</t></rPh></si>")
         return "\(start) t='s'><v>\(strings.count - 1)</v></c>"
@@ -152,6 +153,13 @@ import Testing
     #expect(try read(data) == [["image", "patient"], ["s_x1001_y1.png", "P1"]])
   }
 
+  @Test func `boolean cell without a value is empty`() throws {
+    var random = RandomGenerator(seed: 1)
+    let rows = ["<v>0</v>", "<v>1</v>", "", "<v/>"].map { ["1.png", " t='b'>\($0)"] }
+    let table = try read(workbook(of: [["image", "label"]] + rows, using: &random))
+    #expect(table.map { $0[1] } == ["label", "FALSE", "TRUE", "", ""])
+  }
+
   @Test func `stated encoding loses no letter, and garbles no UTF-8`() throws {
     #expect(try read(Data("label\nPa".utf8), encoding: "cp1258") == [["label"], ["Pa"]])
     #expect { try read(Data("label\nнорма".utf8), encoding: "cp1251") } throws: { "\($0)".contains("found UTF-8") }
@@ -196,18 +204,6 @@ import Testing
     try withTable("label,fold,split", rows) { folder in
       let warnings = try folder.prepare("table: t.csv\nsplit: {folds: fold}").summary.warnings
       #expect(warnings.contains { $0.topic == .misreading } == (split == "test"))
-    }
-  }
-
-  @Test func `box against readers without a finding gets a warning`() throws {
-    let rows = { (number: Int) in
-      (number < 30 ? ["Mass,2,2,9,9"] : []) + (number < 20 ? [] : ["No finding,,,,", "No finding,,,,"])
-    }
-    try withTable("label,xmin,ymin,xmax,ymax", rows) { folder in
-      for (yaml, cause) in [("table: t.csv", "contradict"), ("images: images/*\nannotations: t.csv", "no finding")] {
-        let warnings = try folder.prepare("\(yaml)\nlabels: [Mass]").summary.warnings.map(\.text)
-        #expect(warnings.contains { $0.contains(cause) && $0.contains(": 10, such as") }, "\(warnings)")
-      }
     }
   }
 

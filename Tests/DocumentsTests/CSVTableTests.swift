@@ -26,6 +26,7 @@ import Testing
 
   @Test(arguments: [
     "=1+1", "@SUM(A1)", "+heatmap", "-masks", "\t=1", "\r=1", "-1+cmd|' /C calc'!A0", "'=1", "''+a", "=\"a\",b\n",
+    "'-5", "'+",
   ])
   func `text that looks like a formula is marked as text and read back`(text: String) throws {
     let line = CSVWriter.line([text, "x"])

@@ -130,6 +130,16 @@ import TrialResults
     report.checkFirstScreen()
   }
 
+  @Test(arguments: ["'my STUDY 1'", #"'Jo'\''s DIRECTORY 2'"#, "STUDY"])
+  func `name of the user in a command is no placeholder`(name: String) throws {
+    let encoded = try JSONEncoder().encode(report(for: .result).firstScreen)
+    var fields = try #require(try JSONSerialization.jsonObject(with: encoded) as? [String: Any])
+    fields["command"] = StudyPaths.literal("heatsweep run \(name)") + " --output DIRECTORY"
+    let screen = try JSONDecoder().decode(FirstScreen.self, from: JSONSerialization.data(withJSONObject: fields))
+    let expected = "heatsweep run \(name == "STUDY" ? "'STUDY'" : name) --output out"
+    #expect(screen.command(with: StudyPaths(directory: "out", studyFile: "s.yaml")) == expected)
+  }
+
   @Test func `summary file and page have the same screen`() throws {
     struct File: Decodable {
       let firstScreen: FirstScreen

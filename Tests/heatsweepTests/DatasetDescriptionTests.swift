@@ -162,12 +162,29 @@ extension EndToEndTests {
       #expect(try check.waitForExit() != 0 && check.errors.contains(text), "\(check.errors)")
     }
 
-    @Test func `option and column cannot both state the patients`() throws {
+    @Test func `option cannot deny the patients of a column`() throws {
       let rows = try GeneratedScans().write(0..<12, to: url("photos"), hasMasks: false)
       try GeneratedScans().writeTable(rows, to: url("photos/metadata.csv"), hasMasks: false)
-      let check = try sandbox.start(Self.check + ["--patients", "{patient}.png"])
-      let problem = "the patients are stated by the column `patient` and the pattern `{patient}.png`"
+      let check = try sandbox.start(Self.check + ["--patients", "none"])
+      let problem = "the patients are stated by the column `patient`, and as `none`"
       #expect(try check.waitForExit() == 1 && check.errors.contains(problem), "\(check.errors)")
+    }
+
+    @Test func `run and check stop at a doubt about the labels, or about the patients of a test set`() throws {
+      let paths = (0..<36).map { "photos/\(["healthy", "ill", "unsure"][$0 % 3])/\($0).png" }
+      try writeNoise(to: paths, seed: 2)
+      let cases = [
+        ("", "", "`classes: [healthy, ill]`"), ("external: photos", ", classes: [healthy, ill]", "not stated"),
+      ]
+      for (external, classes, text) in cases {
+        let experiment = "{name: e, data: {folder: photos, patients: none\(classes)}, arms: [{name: a}]}"
+        try sandbox.write("name: s\n\(external)\nexperiments: [\(experiment)]", to: "s.yaml")
+        for command in ["check", "run"] {
+          let run = try sandbox.run(command, "s.yaml", "--output", command == "run" ? "output" : "checked")
+          #expect(try run.waitForExit() == 1 && run.errorLines.last?.contains(text) == true, "\(run.errors)")
+        }
+        #expect(!sandbox.exists("study.sqlite"))
+      }
     }
 
     @Test func `run stops until the patients are stated, and check only warns`() throws {
@@ -224,7 +241,7 @@ extension EndToEndTests {
       #expect(try sandbox.rows("output/images.csv").count { $0["test_set"] == "new" } == 8)
     }
 
-    @Test func `new files without a stated patient are classified one by one`() throws {
+    @Test func `new files without a stated patient are classified one by one, and not tested`() throws {
       try writePhotos()
       try sandbox.succeed(Self.run + Self.patients)
       // The pattern of the study does not match these names.
@@ -234,8 +251,9 @@ extension EndToEndTests {
       let alone = try sandbox.succeed("predict", "output", "new", "--output", "p.csv")
       #expect(alone.errors.contains(note), "\(alone.errors)")
       #expect(try sandbox.rows("p.csv").map { $0["patient"] ?? "" } == Array(repeating: "", count: 8))
-      let test = try sandbox.succeed("test", "output", "new")
-      #expect(test.errors.contains(note), "\(test.errors)")
+      try expectSingleLineError(try sandbox.start(["test", "output", "new"]), ["are not stated", "--patients none"])
+      #expect(!sandbox.exists("external.json"))
+      try sandbox.succeed("test", "output", "new", "--patients", "{patient}-*")
       #expect(try sandbox.rows("output/images.csv").count { $0["test_set"] == "new" } == 8)
 
       let stated = try sandbox.succeed("predict", "output", "new", "--patients", "{patient}-*", "--output", "p.csv")

@@ -64,7 +64,7 @@ extension EndToEndTests {
       let experiment = "{name: e, data: {folder: photos, patients: none, positive: night}, arms: [{name: a}]}"
       try sandbox.write("name: s\nepochs: 1\ntrials_per_arm: 1\nexperiments: [\(experiment)]\n", to: "s.yaml")
       try sandbox.succeed("run", "s.yaml", "--output", "output", "--workers", "1")
-      let errors = try sandbox.run("test", "output", "more").errors
+      let errors = try sandbox.run("test", "output", "more", "--patients", "none").errors
       #expect(errors.contains("more is read with folder: more; patients: one per file; positive: night"), "\(errors)")
     }
 
@@ -179,7 +179,8 @@ extension EndToEndTests {
       try run()
       try run("--counterexamples", "more")
       for command in [
-        try sandbox.succeed("predict", "photos", "more"), try sandbox.succeed("test", "photos", "more"),
+        try sandbox.succeed("predict", "photos", "more"),
+        try sandbox.succeed("test", "photos", "more", "--patients", "none"),
         try sandbox.succeed("export", "photos", "--output", "model.onnx"),
       ] {
         #expect(command.errors.contains("using the study photos-2 in heatsweep-output-photos-2: "), "\(command.errors)")
@@ -228,7 +229,7 @@ extension EndToEndTests {
         """
         name: other
         model: compact
-        external: photos
+        external: {folder: photos, patients: none}
         experiments: [{name: intact, data: {folder: intact, patients: none}, arms: [{name: plain}]}]
         """, to: "other.yaml")
       let run = try sandbox.run("run", "other.yaml", "--output", "output")

@@ -93,7 +93,7 @@ extension EndToEndTests {
       }
 
       try waitForTable(on: "3 folds")
-      try sandbox.succeed("test", "output", "new/labels.csv")
+      try sandbox.succeed("test", "output", "new/labels.csv", "--patients", "none")
       try waitForTable(on: "of “")
       try sandbox.succeed("export", "output", "--arm", "baseline", "--format", "heatsweep", "--output", "models")
       let partial = try sandbox.start([
@@ -119,7 +119,7 @@ extension EndToEndTests {
         try FileManager.default.copyItem(
           at: sandbox.root.appending(path: "new/\(file)"), to: folder.appending(path: file))
       }
-      try sandbox.succeed("test", "output", "sorted")
+      try sandbox.succeed("test", "output", "sorted", "--patients", "none")
       let table = try sandbox.summary().firstScreen.table
       #expect(table.caption.contains("“sorted”"))
       #expect(table.rows[1...3].map { Int($0[1]) } == names.map { name in rows.count { $1 == name } })

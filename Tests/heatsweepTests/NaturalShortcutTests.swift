@@ -51,7 +51,7 @@ extension EndToEndTests {
 
         """, to: "robust.yaml")
       try run("run", "robust.yaml", "--output", "output")
-      try run("test", "output", dataset.appending(path: "truth").path)
+      try run("test", "output", dataset.appending(path: "truth").path, "--patients", "none")
       let results = try sandbox.results()
       #expect(results.count == 15)
       for (arm, trials) in Dictionary(grouping: results, by: { $0.value["arm"] ?? "" }) {

@@ -211,7 +211,7 @@ extension EndToEndTests {
         let pixels = (0..<64).map { UInt8(80 + 10 * number + $0 * (number + 1) % 7) }
         try PNGWriter.encode(pixels, width: 8, height: 8, as: .gray).write(to: folder.appending(path: "\(number).png"))
       }
-      let output = try sandbox.succeed("test", "large.onnx", "new").output
+      let output = try sandbox.succeed("test", "large.onnx", "new", "--patients", "none").output
       #expect(output.contains(/(?i)auroc \(malignant\) +1\.000/), "\(output)")
       #expect(output.contains(/specificity +0\.000/), "\(output)")
     }
@@ -240,13 +240,13 @@ extension EndToEndTests {
       try GeneratedScans(classes: ["benign", "Malignant"]).write(100..<112, to: url("new"), hasMasks: false)
       try GeneratedScans(classes: ["cyst", "cyst"]).write(200..<203, to: url("new"), hasMasks: false)
       try FileManager.default.removeItem(at: url("new/images.csv"))
-      let run = try sandbox.succeed("test", "output", "new")
+      let run = try sandbox.succeed("test", "output", "new", "--patients", "none")
       #expect(run.errors.contains(/6 images of the class .Malignant. are treated as .malignant./), "\(run.errors)")
       #expect(run.errors.contains(/Left out 3 images of the class .cyst./), "\(run.errors)")
       #expect(run.output.contains(/\b12 (external )?(images|patients)/), "\(run.output)")
 
       try FileManager.default.copyItem(at: url("new"), to: url("again"))
-      let again = try sandbox.succeed("test", "output", "again").output
+      let again = try sandbox.succeed("test", "output", "again", "--patients", "none").output
       #expect(!again.contains(/\b24 (external )?(images|patients)/), "\(again)")
       let own = try sandbox.run("test", "output", "scans/images.csv")
       #expect(try own.waitForExit() == 1 && own.errors.contains("test on images that are new"), "\(own.errors)")

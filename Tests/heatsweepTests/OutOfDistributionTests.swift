@@ -67,9 +67,9 @@ extension EndToEndTests {
         #expect(inDistributionCount >= 9 && !twin.contains(sentence), "\(twin)")
       }
 
-      let ofFile = try sandbox.succeed("test", "model.heatsweep", "odd")
+      let ofFile = try sandbox.succeed("test", "model.heatsweep", "odd", "--patients", "none")
       #expect(ofFile.output.contains("out-of-distribution: 5 of 5 images") && ofFile.errors.contains(sentence))
-      let ofStudy = try sandbox.succeed("test", "output", "odd")
+      let ofStudy = try sandbox.succeed("test", "output", "odd", "--patients", "none")
       let rows = try sandbox.rows("output/images.csv").filter { $0["test_set"] != "internal" }
       #expect(rows.map { $0["out_of_distribution"] } == Array(repeating: "true", count: 5))
       #expect(ofStudy.errors.contains(sentence), "\(ofStudy.errors)")

@@ -37,8 +37,13 @@ extension EndToEndTests {
       try run()
       let test = try sandbox.succeed("test", "output", "later")
       #expect(test.errors.contains("40 of 48 images do not count: training patients have the same"), "\(test.errors)")
-      let renamed = try sandbox.succeed("test", "output", "later", "--patients", "{patient}.dcm")
-      #expect(renamed.errors.contains("40 of 48 images do not count"), "\(renamed.errors)")
+      for patients in ["{patient}.dcm", "none"] {
+        let renamed = try sandbox.succeed("test", "output", "later", "--patients", patients)
+        #expect(renamed.errors.contains("40 of 48 images do not count"), "\(renamed.errors)")
+        #expect(renamed.errors.contains("one patient: "), "\(renamed.errors)")
+      }
+      let ignoring = try sandbox.succeed("test", "output", "later", "--patients", "none", "--ignore-dicom-patients")
+      #expect(!ignoring.errors.contains("do not count"), "\(ignoring.errors)")
       try sandbox.succeed("export", "output", "--with-image-hashes", "--output", "model.heatsweep")
       let audit = try sandbox.succeed("test", "model.heatsweep", "later", "--region", "none")
       #expect(audit.errors.contains("40 of 48 images do not count"), "\(audit.errors)")
@@ -51,20 +56,10 @@ extension EndToEndTests {
       }
     }
 
-    @Test(arguments: ["none", "{patient}.dcm"])
-    func `files are not taken for separate patients if their headers deny it`(patients: String) throws {
-      // One number repeats in another folder.
-      let folder = sandbox.root.appending(path: "scans/adenoma/more")
-      try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
-      try FileManager.default.copyItem(
-        at: sandbox.root.appending(path: "later/adenoma/0.dcm"), to: folder.appending(path: "0.dcm"))
-      let run = try sandbox.run("run", "scans", "--patients", patients, "--model", "compact", "--output", "output")
-      #expect(try run.waitForExit() == 1 && !sandbox.exists("study.sqlite"))
-      #expect(run.errorLines.last?.contains("in the DICOM headers would be in several") == true, "\(run.errors)")
-    }
-
-    @Test func `headers can be overridden, as the error says`() throws {
-      try sandbox.succeed(["run", "scans", "--patients", "{patient}.*", "--model", "compact", "--trials", "1"])
+    @Test func `headers join the files of a folder unless they are declared meaningless`() throws {
+      let check = ["check", "scans", "--patients", "none", "--model", "compact"]
+      #expect(try sandbox.succeed(check).output.contains("40 images of 20 patients"))
+      #expect(try sandbox.succeed(check + ["--ignore-dicom-patients"]).output.contains(": 40 images\n"))
     }
 
     @Test func `no class is positive by its place in the alphabet`() throws {

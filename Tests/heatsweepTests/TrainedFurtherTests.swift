@@ -76,12 +76,12 @@ extension EndToEndTests {
       #expect(thresholds[1] < thresholds[0] && thresholds[1] > 0.77 * thresholds[0], "no exact probability of an image")
 
       let notice = "Training images among these cannot be left out"
-      #expect(try sandbox.succeed("test", "first.heatsweep", "renamed").errors.contains(notice))
-      #expect(try !sandbox.succeed("test", "first", "new").errors.contains(notice))
+      #expect(try sandbox.succeed("test", "first.heatsweep", "renamed", "--patients", "none").errors.contains(notice))
+      #expect(try !sandbox.succeed("test", "first", "new", "--patients", "none").errors.contains(notice))
       let start = "\(Self.layers)\nweights: first.safetensors"
       let second = try text(of: "run", "second", start: start, data: "folder: new, patients: none")
       #expect(second.contains("It is unknown whether the initial weights first.safetensors"), "\(second)")
-      #expect(try sandbox.succeed("test", "second", "renamed").errors.contains(notice))
+      #expect(try sandbox.succeed("test", "second", "renamed", "--patients", "none").errors.contains(notice))
     }
 
     @Test func `weights that know the test patients stop a study`() throws {
@@ -120,12 +120,12 @@ extension EndToEndTests {
         let contents = try Data(contentsOf: file)
         #expect(secrets.allSatisfy { contents.range(of: $0) == nil }, "\(file)")
       }
-      let test = try sandbox.succeed("test", "first.heatsweep", "renamed")
+      let test = try sandbox.succeed("test", "first.heatsweep", "renamed", "--patients", "none")
       #expect(test.errors.contains("\(trainingCount) of 20 images do not count"), "\(test.errors)")
 
       let second = try text(of: "run", "second", start: "model: first.heatsweep", data: "folder: new, patients: none")
       #expect(!second.contains("have learned from"), "\(second)")
-      let external = try sandbox.succeed("test", "second", "renamed")
+      let external = try sandbox.succeed("test", "second", "renamed", "--patients", "none")
       #expect(external.errors.contains("\(trainingCount) of 20 images do not count"), "\(external.errors)")
 
       try sandbox.succeed("export", "second", "--output", "second.heatsweep", "--with-image-hashes")

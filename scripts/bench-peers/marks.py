@@ -111,7 +111,7 @@ def study(network, task, arms, seeds, directory):
 def test_at_other_hospital(program, output, task, directory):
     table = Path(patients(OTHER_HOSPITAL[task.split("-")[0]], "plain", directory))
     rows = [{name: row[name] for name in ["image", "mask", "label"]} for row in read_rows(table)]
-    subprocess.run([program, "test", output, write_rows(rows, table.with_name("all.csv"))], check=True)
+    subprocess.run([program, "test", output, write_rows(rows, table.with_name("all.csv")), "--patients", "none"], check=True)
 
 
 def point(program, output, task, directory, count=12):

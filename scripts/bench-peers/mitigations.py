@@ -221,7 +221,7 @@ def run_photographs(program, directory, task, network):
     if not (folder / "heatsweep-masks-train").exists():
         subprocess.run([program, "masks", "train"], cwd=folder, check=True)
     data = "folder: train, patients: none, masks: heatsweep-masks-train/masks"
-    run_study(program, folder, f"{task}-{network}", network, data, "truth", "external_balanced_accuracy")
+    run_study(program, folder, f"{task}-{network}", network, data, "{folder: truth, patients: none}", "external_balanced_accuracy")
 
 
 def main():

@@ -123,7 +123,7 @@ def run_heatsweep(program, train, truth):
                 (Path(directory) / target / folder.name).mkdir(parents=True)
                 for file in part:
                     shutil.copy(file, Path(directory) / target / folder.name)
-        for command in (["run", train, "--patients", "none", "--counterexamples", "known", "--output", "results"], ["test", "results", "new"]):
+        for command in (["run", train, "--patients", "none", "--counterexamples", "known", "--output", "results"], ["test", "results", "new", "--patients", "none"]):
             subprocess.run([program, *command], cwd=directory, env=environment, check=True, stdout=subprocess.DEVNULL)
         with open(Path(directory) / "results" / "results.csv", newline="") as file:
             rows = list(csv.DictReader(file))

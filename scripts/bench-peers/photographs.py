@@ -189,7 +189,7 @@ def measure(program, name, directory):
         study.write_text(text + "      - {name: cam_variance-weight_0, mitigation: {type: cam_variance, weight: 0}}\n")
     subprocess.run([program, "run", folder, "--patients", "none"], cwd=directory, check=True)
     if f"{name}-test" in WRITERS:
-        subprocess.run([program, "test", name, f"{name}-test"], cwd=directory, check=True)
+        subprocess.run([program, "test", name, f"{name}-test", "--patients", "none"], cwd=directory, check=True)
 
 
 def table_rows(name, output):

@@ -87,6 +87,10 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
   /// How the patient of each image is found: the field `patients`.
   package var patients = PatientRule.unstated
 
+  /// `nil` in studies from before version 6, which keep their splits: the headers count only if nothing else states the
+  /// patients, and then across sites.
+  package var headerPatients: HeaderPatients? = .joined
+
   package var balance = ClassBalance.none
 
   /// The name of the column whose values are the subgroup labels; `nil` to use a column named `group`, if any.
@@ -173,6 +177,11 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
 
   /// Whether the settings belong to a study or model from before version 5, which keeps its images in their splits.
   package var predatesVersion5: Bool { rules == nil }
+
+  /// Keeps the patients of a study that has begun before version 6.
+  package mutating func keepPatients(of begun: DatasetSettings?) {
+    if let begun, begun.headerPatients == nil, headerPatients == .joined { headerPatients = nil }
+  }
 
   /// Returns the index of the class that `positive` names or, without that field, the default.
   package func positiveClass(among names: [String]) throws -> Int {

@@ -78,6 +78,7 @@ package struct DatasetSettingsParser {
 
   private mutating func readMetadata() throws {
     if let field = fields["patients"] { settings.patients = try PatientRule(field) }
+    settings.headerPatients = try HeaderPatients(fields)
     settings.group = try fields["group"]?.columnName()
     if let field = fields["not_shortcuts"] {
       settings.dismissedColumns = try field.itemOrItems(expected: "names of columns").map { try $0.columnName() }
@@ -256,9 +257,10 @@ extension DatasetSettingsParser {
       "patients",
       """
       A [pattern](datasets.md#patients) that finds `{patient}` at the end of each image's path, such as \
-      `"{patient}_*"`, or a list of patterns. `none` if each file is a separate patient. It cannot be combined with \
-      `{patient}` in `images`, or with a column of patients.
+      `"{patient}_*"`, or a list of patterns. `none` if each file is a separate patient, unless DICOM headers say \
+      otherwise. Images that a pattern, a column or a header calls one patient stay together.
       """),
+    FieldDefinition(HeaderPatients.field, "`true` if the patient IDs in the DICOM headers mean nothing."),
     FieldDefinition(
       "group",
       """

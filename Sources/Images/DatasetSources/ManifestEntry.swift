@@ -21,6 +21,9 @@ package struct ManifestEntry {
   /// The patient in the image. All images of a patient are in the same split.
   package var patient: Patient
 
+  /// The names that several sources give the patient of this image, of which `patient` keeps at most one.
+  package var patientAliases: [String] = []
+
   /// The split of the image; `nil` to assign it randomly.
   package var split: DatasetSplit?
 
@@ -68,6 +71,31 @@ extension [ManifestEntry] {
   ) {
     for index in indices where condition(self[index]) {
       self[index][keyPath: property] = value
+    }
+  }
+
+  /// Sets a property of the entries whose names have a value.
+  package mutating func set<Value>(_ property: WritableKeyPath<Element, Value>, byName values: [String: Value]) {
+    for index in indices {
+      if let value = values[self[index].name] { self[index][keyPath: property] = value }
+    }
+  }
+
+  /// Joins the patients whom any source calls one, directly or through other images. Each gets the least name of the
+  /// first source that has any.
+  /// - Parameter sources: for each source, the name that it gives each entry, or `nil`.
+  mutating func joinPatients(namedBy sources: [[String?]]) {
+    let keys = sources.map { $0.map { $0.flatMap(TextNormalization.normalizedPatient) } }
+    let groups = connectedComponents(count: count, pairs: keys.flatMap { pairsOfEqual($0) })
+    var names: [Int: (source: Int, name: String)] = [:]
+    for (source, values) in sources.enumerated() {
+      for case (let index, let name?) in values.enumerated() where keys[source][index] != nil {
+        self[index].patientAliases.append(name)
+        if names[groups[index]].map({ (source, name) < $0 }) ?? true { names[groups[index]] = (source, name) }
+      }
+    }
+    for index in indices {
+      if let name = names[groups[index]]?.name { self[index].patient = .named(name) }
     }
   }
 

@@ -19,7 +19,7 @@ package struct ManifestNote: Sendable, Hashable, ExpressibleByStringInterpolatio
     /// The dataset is probably not read as it was meant, so that the results may be wrong.
     case warning
 
-    /// The dataset contradicts its description, so that no study begins.
+    /// The dataset contradicts its description, or its labels are in doubt, so that no study or test begins.
     case contradiction
   }
 
@@ -63,6 +63,14 @@ extension [ManifestNote] {
     let affected: [[String]] = kind == .omission ? classes ?? names.map { _ in [] } : []
     let message = DatasetMessage("\(text): \(names.count)", suchAs: quoted(first))
     append(ManifestNote(message, kind: kind, affectedImages: affected))
+  }
+
+  /// Returns a contradiction with the number of files whose labels are in doubt; none if there are no files.
+  /// - Parameter fix: the sentence that says how to settle it, without a period.
+  package static func doubt(_ text: String, files names: [String], fix: String) -> Self {
+    names.prefix(1).map {
+      ManifestNote(DatasetMessage("\(text): \(names.count)", suchAs: quoted($0), ". \(fix)."), kind: .contradiction)
+    }
   }
 
   /// Appends the note on images without a row.

@@ -2,7 +2,7 @@
 package enum Patient: Hashable {
   case named(String)
 
-  /// A group of duplicates, or a patient of the DICOM headers, named after one of the images (see `RelatedImages`).
+  /// A group of duplicates (see `RelatedImages`), or a patient of the DICOM headers (see `JoinedPatients`).
   case related(String)
 
   /// The unknown patient of a file, or of an image of a NumPy array. All slices of a file belong to one patient.

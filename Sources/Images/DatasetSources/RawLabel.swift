@@ -37,17 +37,10 @@ package struct RawLabel: Codable, Sendable, Equatable {
     }
   }
 
-  /// Returns warnings about ambiguous labels (-1, empty, `unknown`), each with the setting that changes their meaning.
-  package static func warnings(among labels: [RawLabel]) -> [String] {
+  /// Returns a warning if empty labels stand beside 0 and 1, with the setting that changes their meaning.
+  package static func emptyLabelWarning(among labels: [RawLabel]) -> String? {
     let classes = labels.filter { $0.outcome == .className($0.text) }.map(\.text)
     let missing = labels.filter { $0.outcome == .missing }.map(\.text)
-    return [
-      emptyLabelWarning(classes, missing: missing),
-      placeholderWarning(classes),
-    ].compactMap(\.self)
-  }
-
-  private static func emptyLabelWarning(_ classes: [String], missing: [String]) -> String? {
     guard missing.contains(""), classes.allSatisfy({ [0, 1].contains(decimalNumber($0)) }),
       classes.contains(where: { decimalNumber($0) == 1 })
     else { return nil }
@@ -57,7 +50,8 @@ package struct RawLabel: Codable, Sendable, Equatable {
       """
   }
 
-  private static func placeholderWarning(_ classes: [String]) -> String? {
+  /// Returns a doubt if a class has a name such as -1 or `unknown`, with the settings that settle it.
+  package static func placeholderDoubt(among classes: [String]) -> String? {
     // A number that continues a sequence, such as 9 after 8, is an ordinary class.
     let placeholders = classes.filter { placeholderLabels.contains($0.lowercased()) }.filter { label in
       guard let number = Int(label) else { return true }
@@ -66,8 +60,8 @@ package struct RawLabel: Codable, Sendable, Equatable {
     let others = classes.filter { !placeholders.contains($0) }
     guard let first = placeholders.first, others.count > 1 else { return nil }
     return """
-      The label \(quoted(first)) is a class, but commonly means that the class is not known. To leave it out, set \
-      \(ClassName.yamlLine(others)).
+      The label \(quoted(first)) commonly means that the class is not known. To leave it out, set \
+      \(ClassName.yamlLine(others)) in `data`. If it is a class, list it there too.
       """
   }
 }

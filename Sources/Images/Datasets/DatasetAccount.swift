@@ -85,10 +85,14 @@ extension DatasetBuilder {
         Row("patient", "\(settings.patients == .eachFile ? "none" : "not stated"): each file counts as one patient")
       ]
     }
-    let patterns = settings.patients.patterns.map(\.text).joined(separator: ", ")
-    let source = patterns.isEmpty ? origin(column: manifest.columnNames.patient) : patterns
+    let patterns = settings.patients.patterns.map(\.text)
+    let hasField = layout?.pathFields.contains(FieldName.patient) == true
+    let hasOrigin = manifest.columnNames.patient != nil || hasField || patterns.isEmpty && !related.usesHeaders
+    let sources =
+      (hasOrigin ? [origin(column: manifest.columnNames.patient)] : []) + patterns
+      + (related.joinsHeaders ? ["the DICOM headers"] : [])
     let examples = PatientExamples(images.samples.map { ($0.patient, $0.fileName) })
-    return [Row("patient", related.usesHeaders ? "the DICOM headers" : source)] + examples.lines.map { Row("", $0) }
+    return [Row("patient", sources.list("and"))] + examples.lines.map { Row("", $0) }
   }
 
   fileprivate func labelRows(_ labels: [LabelSummary]) -> [Row] {

@@ -7,6 +7,11 @@ import Randomness
 
 /// Turns the files that a manifest lists into a stored dataset.
 struct DatasetWriter {
+  private static let headerAdvice = """
+    Images with one patient ID in their DICOM headers are one patient. If these IDs mean nothing, set \
+    `\(HeaderPatients.field): true` in `data` or, for a folder, add --ignore-dicom-patients.
+    """
+
   private let classes: [String]
   private let excludedCount: Int
   private let seed: UInt64
@@ -52,24 +57,17 @@ struct DatasetWriter {
     if images.masksByLabel.isEmpty { try PreparedMasks(images: images, settings: settings).validate() }
     try checkRange(images)
     let pixels = StoredPixels(file: try draft.data(), format: images.format)
-    let related = try assignSplits(to: &images, pixels: pixels)
     var described = manifest
+    if let policy = settings.labelPolicy { described.settleMaskedNegatives(in: &images, by: policy) }
+    let related = try assignSplits(to: &images, pixels: pixels)
+    if settings.headerPatients != nil { described.adoptPatients(of: images.samples) }
     try assignMasksToLabels(in: &images, notes: &described.notes)
     described.accountForLosses(
       in: images, originals: related.originals, classes: classes, areSelected: settings.classes != nil)
     described.countImagesInOtherFolders(of: settings)
     let all = images.samples
-    var leaks = Leaks(
+    let leaks = Leaks(
       among: all, related, classes: classes, areKept: settings.predatesVersion5, isBlank: pixels.isBlank)
-    // A pattern that captures the number of an image separates the files as `none` does, or mixes patients.
-    let isOfTable = settings.patients == .unstated && settings.source.layout?.table != nil
-    let areSeparate =
-      settings.patients == .eachFile
-      || !isOfTable
-        && (10 * Set(all.map(\.patient)).count >= 9 * Set(all.map(\.fileName)).count || related.mixesHeaders(in: all))
-    if areSeparate, !related.usesHeaders, !settings.patients.overridesHeaders {
-      leaks.noteDividedPatients(related.dividedHeaderCount(in: all))
-    }
     images.samples = leaks.keptIndices.map { all[$0] }
     let builder = DatasetBuilder(
       settings: settings, classes: classes, manifest: described, excludedCount: excludedCount, images: images,
@@ -138,7 +136,7 @@ struct DatasetWriter {
       // The cause may be a wrong pattern, the files that were left out, or names that were taken for one patient.
       let causes =
         [manifest.layoutDescription, images.unusableFiles.summary?.text].compactMap(\.self)
-        + manifest.notes(ofKinds: .mergedPatients).map(\.text)
+        + manifest.notes(ofKinds: .mergedPatients).map(\.text) + (related.joinsHeaders ? [Self.headerAdvice] : [])
       throw error.adding(details: causes.flatMap { $0.components(separatedBy: "\n") })
     }
     let canMove = if case .column = settings.folds { false } else { true }
@@ -148,7 +146,7 @@ struct DatasetWriter {
     {
       related.keepTogether(linked, in: &images.samples, assign: assign)
     }
-    related.describe(images.samples, isRandom: !manifest.randomSplits.isEmpty)
+    related.describe(images.samples, isRandom: !manifest.randomSplits.isEmpty, settings: settings)
     return related
   }
 
@@ -166,5 +164,15 @@ struct DatasetWriter {
     throw DatasetError(
       settings.source.path, expected: "intensities within the `range` \(low) to \(high) of the study file",
       found: "\(images.minIntensity) to \(images.maxIntensity)")
+  }
+}
+
+extension DatasetManifest {
+  /// Takes over the patients that the headers have joined.
+  fileprivate mutating func adoptPatients(of samples: [Sample]) {
+    let examples = Set(samples.filter { maskExamples.contains($0.fileName) }.map(\.patient))
+    maskExamples.formUnion(samples.filter { examples.contains($0.patient) }.map(\.fileName))
+    guard entries.contains(where: \.patient.isNamed) else { return }
+    entries.set(\.patient, byName: Dictionary(samples.map { ($0.fileName, $0.patient) }) { first, _ in first })
   }
 }

@@ -16,6 +16,10 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
 
   package var patients = PatientRule.unstated
 
+  /// `nil` in tests from before version 6. These are repeated as they were: with the patients of the headers only if
+  /// nothing else states any, and despite an `ImageList.obstacle`.
+  package var headerPatients: HeaderPatients? = .joined
+
   /// Whether files are classified even if they cannot be converted to match the training files: the option
   /// `--allow-mismatch`.
   package var allowsMismatch = false
@@ -39,7 +43,7 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
     }
     let sources = ["images", "folder", "table"]
     let fields = try field.fields(
-      known: sources + ["masks", "patients", "allow_mismatch"]
+      known: sources + ["masks", "patients", HeaderPatients.field, "allow_mismatch"]
         + DatasetLayout.tableFields.names.filter { !LabelPolicy.fields.names.contains($0) })
     guard sources.contains(where: { fields[$0] != nil }) else {
       throw field.error("missing field `images`, `folder` or `table`")
@@ -48,6 +52,7 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
     self.init(path: source.path)
     if source.layout != .table(path) { layout = source.layout }
     patients = try fields["patients"].map(PatientRule.init) ?? .unstated
+    headerPatients = try HeaderPatients(fields)
     allowsMismatch = try fields["allow_mismatch"]?.bool() ?? false
     if let masks = fields["masks"], !masks.isPattern {
       guard masks.maskSearch == nil else { throw masks.error(expected: "a folder of masks, or a pattern") }
@@ -97,7 +102,7 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
     if var trained = model.settings.source.layout, !trained.isFolder, metadata == nil || trained.table != nil {
       trained.images = trained.images.map(\.withAnyExtension)
       // The user cannot edit the model's patterns, so these give way to the patients that are stated for this dataset.
-      if patients.source != nil { trained = trained.withoutPatientField }
+      if patients.statesPatients { trained = trained.withoutPatientField }
       for layout in [trained, trained.withoutExplicitMasks].map({ $0.moved(to: path) }) {
         // The patients are left aside here, so that an error in their rule does not lead to another layout.
         var plain = self
@@ -125,7 +130,7 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
     // Uncertain labels of test images are never mapped to positive or negative, whatever was done in training.
     var policy = training.labelPolicy
     policy?.uncertain = .ignore
-    // The study file confirms what a blank means in its own table only, so a test table gets the usual warning.
+    // The study file confirms what a blank means in its own table only, so a test table must leave no doubt.
     if policy?.values[""] == .negative { policy?.values[""] = nil }
     if let policy { layout.labelRule = .several(policy) }
     var settings = DatasetSettings(source: .files(layout))

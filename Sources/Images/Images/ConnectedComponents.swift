@@ -20,3 +20,9 @@ package func connectedComponents(count: Int, pairs: [(Int, Int)]) -> [Int] {
   }
   return (0..<count).map(root)
 }
+
+/// Returns the edges that connect the nodes with equal keys. A node whose key is `nil` has none.
+package func pairsOfEqual(_ keys: [(some Hashable)?]) -> [(Int, Int)] {
+  let firsts = Dictionary(zip(keys, keys.indices), uniquingKeysWith: min)
+  return keys.indices.filter { keys[$0] != nil }.map { ($0, firsts[keys[$0]] ?? $0) }
+}

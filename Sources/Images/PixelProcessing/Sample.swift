@@ -18,6 +18,9 @@ package struct Sample {
 
   package var patient: Patient
 
+  /// The names that the dataset gives the patient of this image. They stay if `patient` is joined with others.
+  package var statedNames: [String] = []
+
   /// The split of the image; `nil` until it is assigned.
   package var split: DatasetSplit?
 
@@ -62,8 +65,9 @@ extension Sample {
   ) {
     self.init(
       pixelPosition: pixelPosition, mask: mask, classIndex: classIndex, labels: entry.labels, patient: entry.patient,
-      split: entry.split, fold: entry.fold, group: entry.group, view: entry.view, site: entry.site, cells: entry.cells,
-      name: name, fileName: entry.name, inputRows: entry.inputRows, digests: digests, hashes: hashes, file: file)
+      statedNames: [entry.patient.statedName].compactMap(\.self) + entry.patientAliases, split: entry.split,
+      fold: entry.fold, group: entry.group, view: entry.view, site: entry.site, cells: entry.cells, name: name,
+      fileName: entry.name, inputRows: entry.inputRows, digests: digests, hashes: hashes, file: file)
   }
 }
 

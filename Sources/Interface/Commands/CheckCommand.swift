@@ -32,5 +32,6 @@ struct CheckCommand: ParsableCommand {
     let file = try study.source.loadOrCreateFile(draft: folder.options, datasets: datasets)
     let loadedStudy = try study.source.load(file, output: nil, datasets: datasets)
     try StudyCheck.run(on: loadedStudy, reportDirectory: output.map { URL(filePath: $0) }, cache: cache.settings)
+    try study.source.requireClearReading(in: loadedStudy)
   }
 }

@@ -15,6 +15,7 @@ struct PatternOptions: ParsableArguments {
   var masks: WildcardPattern?
 
   @OptionGroup var patients: PatientOption
+  @OptionGroup var headers: HeaderPatientsOption
 
   func validate() throws {
     if images == nil, masks != nil { throw ValidationError("--masks needs --images") }
@@ -25,6 +26,7 @@ struct PatternOptions: ParsableArguments {
     var dataset = ExternalDataset(path: path)
     dataset.layout = images.map { DatasetLayout(root: path, images: [$0], masks: masks) }
     dataset.patients = patients.rule
+    dataset.headerPatients = headers.use
     dataset.followsLinks = true
     return dataset
   }
@@ -43,4 +45,12 @@ struct PatientOption: ParsableArguments {
   private var patients: PatientRule?
 
   var rule: PatientRule { patients ?? .unstated }
+}
+
+/// The option that declares the patients in DICOM headers meaningless.
+struct HeaderPatientsOption: ParsableArguments {
+  @Flag(help: "Do not join the images that have one patient ID in their DICOM headers.")
+  private var ignoreDicomPatients = false
+
+  var use: HeaderPatients { HeaderPatients(areIgnored: ignoreDicomPatients) }
 }

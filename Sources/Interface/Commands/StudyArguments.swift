@@ -66,6 +66,8 @@ struct FolderOptions: ParsableArguments {
     transform: { try PatientRule($0) })
   var patients: PatientRule?
 
+  @OptionGroup var headers: HeaderPatientsOption
+
   @Option(
     help: .value(
       "list",
@@ -106,6 +108,7 @@ struct FolderOptions: ParsableArguments {
   var options: StudyDraft.Options {
     var options = StudyDraft.Options(
       model: model, epochs: epochs, counterexamples: counterexamples, patients: patients ?? .unstated)
+    options.headerPatients = headers.use
     options.ignored = [Ignored(paired)].compactMap(\.self)
     options.ignoresBorder = named.count > paired.count
     return options

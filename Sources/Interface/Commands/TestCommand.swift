@@ -26,9 +26,9 @@ struct TestCommand: ParsableCommand {
       relies on the background of the masks or, if there are none, on the border of the images.
       With --hosts, workers on these hosts divide the images among them, as in 'heatsweep run'. Ctrl-C stops the \
       test, and the same command resumes it.
-      Examples: heatsweep test photos new-photos
-                heatsweep test results new-photos --hosts hosts.yaml
-                heatsweep test network.onnx new-photos
+      Examples: heatsweep test photos new-photos --patients none
+                heatsweep test results new-photos.csv --hosts hosts.yaml
+                heatsweep test network.onnx new-photos --patients '{patient}_*'
       """)
 
   @OptionGroup var model: ModelPathArgument

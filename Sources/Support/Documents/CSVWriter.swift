@@ -21,7 +21,7 @@ package enum CSVWriter {
 }
 
 /// Text that spreadsheet programs would execute as a formula, which may come from another machine. An apostrophe in
-/// front marks it as text: `=1+1` becomes `'=1+1`.
+/// front marks it as text: `=1+1` becomes `'=1+1`. The Python package has the same rule in `_spreadsheets.py`.
 enum SpreadsheetText {
   /// A formula that already has apostrophes in front gets another one, so that `unescaped` can restore it.
   static func escaped(_ cell: String) -> String {
@@ -40,8 +40,9 @@ enum SpreadsheetText {
     let text = cell.utf8.drop { $0 == apostrophe }
     switch text.first {
     case UInt8(ascii: "="), UInt8(ascii: "@"), UInt8(ascii: "\t"), UInt8(ascii: "\r"): return true
-    // Numbers remain numbers, and a sign alone is text.
-    case UInt8(ascii: "+"), UInt8(ascii: "-"): return text.count > 1 && Double(Substring(text)) == nil
+    // Numbers remain numbers, and a sign alone is text. After an apostrophe, no reader has to know what a number is.
+    case UInt8(ascii: "+"), UInt8(ascii: "-"):
+      return cell.utf8.first == apostrophe || text.count > 1 && (Double(cell) == nil || text.contains(0))
     default: return false
     }
   }

@@ -52,8 +52,8 @@ struct SheetCells {
     switch type {
     case "inlineStr": return cell["is"].map(Self.text(of:)) ?? ""
     case "s": return Int(value).flatMap { strings.indices.contains($0) ? strings[$0] : nil } ?? ""
-    case "b": return value == "1" ? "TRUE" : "FALSE"
-    case "n": break
+    case "b" where !value.isEmpty: return ["1", "true"].contains(value.lowercased()) ? "TRUE" : "FALSE"
+    case "b", "n": break
     default: return Self.unescaped(value)
     }
     guard let number = Double(value), abs(number) < 1e15 else { return value.isEmpty && cell["f"] != nil ? nil : value }

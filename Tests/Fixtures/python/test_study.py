@@ -77,6 +77,23 @@ class StudyTests(unittest.TestCase):
             later.test(table.assign(image="absent.png"), name="absent")
         with self.assertRaisesRegex(ValueError, "name: expected"):
             later.test(table, name="../outside")
+        unnamed = table.drop(columns="patient").assign(image=list(IMAGES[:, :, ::-1]))
+        with self.assertRaisesRegex(heatsweep.Error, 'are not stated.*`patients="none"`'):
+            later.test(unnamed, name="unnamed")
+        later.test(unnamed, name="unnamed", patients="none", ignore_dicom_patients=True)
+
+    def test_text_that_looks_like_a_formula_comes_back_as_it_was(self):
+        names = ["=1+1", "'=1+1", "''@a", "'-5", "-5", "'a", "'", "+", "'+", "-inf", "'-ve", "-a,\"b\""]
+        table = pd.DataFrame({
+            "image": [f"-{row}.png" for row in range(COUNT)], "label": np.array(["-ve", "+ve"])[TABLE.label],
+            "patient": [names[row // 4] for row in range(COUNT)]})
+        os.mkdir("signs")
+        for name, image in zip(table.image, IMAGES):
+            Image.fromarray(image).save(f"signs/{name}")
+        data = {"root": "signs", "table": table, "split": {"folds": 3}}
+        images = heatsweep.run(study(data, trials_per_arm=3, epochs=1), "signed", workers=1).images
+        self.assertEqual(set(zip(images.file, images["class"], images.patient)), set(table.itertuples(index=False)))
+        self.assertIn("'-ve", pathlib.Path("signed/images.csv").read_text())
 
     def test_arrays_give_the_model_of_the_same_files(self):
         pathlib.Path("masks").mkdir()
@@ -249,6 +266,9 @@ class StudyTests(unittest.TestCase):
             "out of memory; try --device cpu": 'out of memory; try `device="cpu"`',
             "--kubernetes requires --image": "`kubernetes` requires `image`",
             "run: /bin/heatsweep run 'my study' --retry 3.": 'run: heatsweep.run("my study", retry=3).',
+            "run: heatsweep run BUSI --output 'STUDY'": 'run: heatsweep.run("BUSI", output="STUDY")',
+            "run: heatsweep run 2024 --output DIRECTORY": 'run: heatsweep.run("2024", output=DIRECTORY)',
+            "run: heatsweep check 'a, )'\\''s'": """run: heatsweep.check("a, )'s")""",
             "run: heatsweep masks a --output b; or set --output": "run: heatsweep masks a --output b; or set `output`",
             "`plastimatch --input IN`, in a--workers.png": "`plastimatch --input IN`, in a--workers.png",
         }

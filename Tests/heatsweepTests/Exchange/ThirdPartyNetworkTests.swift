@@ -84,7 +84,7 @@ extension EndToEndTests {
 
     /// Tests the network without the swap test, and returns the lines with their continuations.
     private func test(_ options: String...) throws -> (output: String, errors: String) {
-      let run = try sandbox.start(["test", "mine.onnx", "photos", "--region", "none"] + options)
+      let run = try sandbox.start(["test", "mine.onnx", "photos", "--region", "none", "--patients", "none"] + options)
       try #require(try run.waitForExit() == 0, "\(run.errors)")
       return (run.output.replacing("\n  ", with: " "), run.errors)
     }
@@ -183,7 +183,7 @@ extension EndToEndTests {
     @Test(arguments: ["test", "predict"]) func `slash after a folder is not doubled`(command: String) throws {
       try writeDarkAndBright(["dark", "light"])
       try sandbox.write("no image", to: "photos/dark/text.png")
-      let errors = try sandbox.run(command, "mine.onnx", "photos/").errors
+      let errors = try sandbox.run(command, "mine.onnx", "photos/", "--patients", "none").errors
       #expect(errors.contains("text.png") && !errors.contains("photos//"), "\(errors)")
     }
 
@@ -192,7 +192,7 @@ extension EndToEndTests {
       try writeNetwork(kernel: kernel([1]), threshold: 0.2)
       try FileManager.default.moveItem(
         at: sandbox.root.appending(path: "photos"), to: sandbox.root.appending(path: "photos.v1"))
-      let run = try sandbox.succeed("test", "mine.onnx", "photos.v1", "--region", "none")
+      let run = try sandbox.succeed("test", "mine.onnx", "photos.v1", "--patients", "none", "--region", "none")
       #expect(run.output.contains("heatsweep-audit-mine-photos.v1/"), "\(run.output)")
     }
 
@@ -203,7 +203,8 @@ extension EndToEndTests {
       }
       try writeNetwork(kernel: kernel(readsBackground ? [0, 1] : [1]), threshold: readsBackground ? 0.7 : 0.2)
       let run = try sandbox.succeed(
-        "test", "mine.onnx", ".", "--images", "photos/{label}/{name}.png", "--masks", "masks/{label}/{name}.png")
+        "test", "mine.onnx", ".", "--images", "photos/{label}/{name}.png", "--masks", "masks/{label}/{name}.png",
+        "--patients", "none")
       let path = try #require(run.output.firstMatch(of: /report: (.*)/)).1
       let page = try String(contentsOf: sandbox.root.appending(path: String(path)), encoding: .utf8)
       let title = try #require(page.firstMatch(of: /<h1>(.*?)<\/h1>/)).1

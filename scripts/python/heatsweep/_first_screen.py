@@ -4,10 +4,9 @@ from __future__ import annotations
 
 import html
 import re
-import shlex
 from typing import Any
 
-from ._wording import Wording
+from ._wording import WORD, Wording, quoted
 
 # The colors are those of the notebook, which may be light or dark.
 LEFT = 'style="text-align: left"'
@@ -18,7 +17,8 @@ def first_screen_html(summary: dict[str, Any], directory: str) -> str:
     screen = summary["first_screen"]
     headline, *sentences = screen["finding"]
     titles, *rows = screen["table"]["rows"]
-    command = Wording("run")(screen["command"].replace(" DIRECTORY", f" {shlex.quote(directory)}"))
+    filled = WORD.sub(lambda word: quoted(directory) if word[0] == "DIRECTORY" else word[0], screen["command"])
+    command = Wording("run")(filled)
     parts = [
         f"<p><strong>{marked_up(headline)}</strong> {marked_up(' '.join(sentences))}</p>",
         f"<table><thead>{table_row(titles, 'th')}</thead>",

@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
 from ._packages import require
+from ._spreadsheets import MARK, unescaped
 
 if TYPE_CHECKING:
     import pandas
@@ -51,7 +52,10 @@ def read_frame(table: bytes) -> pandas.DataFrame:
         types[name] = {"integer": "float64", "boolean": "boolean"}.get(inferred, frame[name].dtype)
     # A metric of single images, such as the pointing game, may be written as true or false.
     typed: pandas.DataFrame = frame.astype({name: kind for name, kind in types.items() if kind is not str})
-    return typed
+    for name in columns:
+        if library.api.types.infer_dtype(typed[name]) == "string":
+            typed[name] = typed[name].str.replace(MARK, "", regex=True)
+    return typed.rename(columns=unescaped)
 
 
 def frame_of(

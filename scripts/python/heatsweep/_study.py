@@ -172,7 +172,7 @@ class Study:
         images   the path of a folder or a table; or a data frame with the columns of the study's table, or else
                  `image`, `label` and, if needed, `mask` and `patient`. Its cells may be paths or images
         name     the name of a data frame in the results (default: "external")
-        options  those of `heatsweep test`, such as patients="none"
+        options  those of `heatsweep test`, such as patients="none" if no column or DICOM header has the patients
         """
         test(self.directory, images, name, options)
         return self

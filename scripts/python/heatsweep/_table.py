@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any
 
 from ._images import is_image, is_path, write_image
+from ._spreadsheets import escaped
 
 # The columns that have the files of each field, unless the `columns` of a dataset state others.
 DEFAULT_COLUMNS = {"image": ["image", "file_name"], "mask": ["mask"]}
@@ -105,10 +106,10 @@ class Table:
         with open(folder / self.FILE_NAME, "w", encoding="utf-8", newline="") as file:
             # Without quotation marks, the program would have to infer whether spaces and semicolons separate cells.
             writer = csv.writer(file, quoting=csv.QUOTE_ALL, lineterminator="\n")
-            writer.writerow(self.columns)
+            writer.writerow(map(escaped, self.columns))
             for position, cells in zip(self.positions, zip(*self.columns.values())):
                 texts = [cell_text(cell, self.location(position, title)) for title, cell in zip(self.columns, cells)]
-                writer.writerow(texts)
+                writer.writerow(map(escaped, texts))
                 rows[line] = position
                 line += 1 + sum(text.count("\n") for text in texts)
         return rows

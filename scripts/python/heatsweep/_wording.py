@@ -16,10 +16,17 @@ from ._program import option_name, program
 COMMAND_OR_OPTION = re.compile(
     r"""(?P<open>[`']?)(?<![\w./-])(?:
         (?:/\S*/)?heatsweep\ (?P<command>[a-z]+)
-        (?P<words>(?:\ '[^'\n]*'(?!\w)|\ [^\s`'"”\\]*[^\s`'"”\\.,;:)]|\ \.(?!\S))*)
+        (?P<words>(?:\ '[^'\n]*'(?:\\''[^'\n]*')*(?!\w)|\ [^\s`'"”\\]*[^\s`'"”\\.,;:)]|\ \.(?!\S))*)
         | (?P<option>--[a-z][a-z-]*)(?:\ (?P<value><[\w-]+>|[A-Z_]{2,}\b|[\w.-]*\w(?=[.,;:`']?$|[.,;:`']\s)))?
     )(?P<close>[`']?)""",
     re.VERBOSE | re.MULTILINE)
+
+# A word of a shell command, with its quotation marks.
+WORD = re.compile(r"(?:'[^']*'|\\.|[^ '\\])+")
+
+# The words that stand for a value in a suggested command. A name of the user that is spelled like one is quoted.
+PLACEHOLDERS = {
+    "DIRECTORY", "NEW_DIRECTORY", "STUDY", "FOLDER", "IMAGES", "ENDPOINT", "ID", "N", "OUTPUT", "PATTERN", "REGISTRY"}
 
 # The lines with which the program answers a wrong command line, after the error.
 USAGE = re.compile(r"^(?:Help:  --|Usage: heatsweep ).*?--help' for more information\.\n?", re.MULTILINE | re.DOTALL)
@@ -88,10 +95,10 @@ class Wording:
             return None
         positional: list[str] = []
         keywords: list[str] = []
-        words = iter(shlex.split(match["words"]))
+        words = iter(WORD.findall(match["words"]))
         for word in words:
             if not word.startswith("-"):
-                positional.append(self.names.get(word, literal(word)))
+                positional.append(self.names.get(unquoted(word)) or literal(word, may_be_number=False))
             elif word in options_of(command):
                 value = literal(next(words, "")) if options_of(command)[word] else True
                 keywords.append(f"{argument_name(word)}={value}")
@@ -100,7 +107,8 @@ class Wording:
         # More words than the command takes are part of the sentence, and its arguments cannot be told from them.
         if len(positional) != (2 if command == "predict" else 1) or (command == "status" and keywords):
             return None
-        call = CALLS[command].format(positional[0], ", ".join(positional[1:] + keywords)).replace(", )", ")")
+        rest = ", ".join(positional[1:] + keywords)
+        call = (CALLS[command] if rest else CALLS[command].replace(", {})", ")")).format(positional[0], rest)
         return match["open"] + call + match["close"]
 
     def _argument(self, match: re.Match[str]) -> str | None:
@@ -135,6 +143,16 @@ def argument_name(option: str) -> str:
     return f"{name}_" if keyword.iskeyword(name) else name
 
 
-def literal(word: str) -> str:
-    """A word of a command as Python. Numbers, and placeholders such as FOLDER, need no quotation marks."""
-    return word if re.fullmatch(r"[A-Z_]+|(0|[1-9]\d*)(\.\d+)?", word) else json.dumps(word, ensure_ascii=False)
+def literal(word: str, may_be_number: bool = True) -> str:
+    """A word of a shell command as Python. Numbers, and placeholders such as FOLDER, need no quotation marks."""
+    is_number = may_be_number and re.fullmatch(r"(0|[1-9]\d*)(\.\d+)?", word)
+    return word if is_number or word in PLACEHOLDERS else json.dumps(unquoted(word), ensure_ascii=False)
+
+
+def quoted(text: str) -> str:
+    """A text as a shell word that is no placeholder."""
+    return "'" + text.replace("'", "'\\''") + "'"
+
+
+def unquoted(word: str) -> str:
+    return "".join(shlex.split(word))

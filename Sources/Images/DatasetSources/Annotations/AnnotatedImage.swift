@@ -11,6 +11,9 @@ struct AnnotatedImage {
   /// Whether the image has not been annotated yet, so that it is not known to be without objects.
   var isSkipped = false
 
+  /// The categories that each annotator has found; empty if the format does not tell annotators apart.
+  var answers: [[String]] = []
+
   /// Whether an object has an area, so that the image can get a mask.
   var hasOutlines: Bool { objects.contains { $0.outline != nil } }
 

@@ -41,6 +41,16 @@ package struct AnnotationFiles {
     }
   }
 
+  /// The message that several formats describe the same image; `nil` if they do not.
+  var severalFormatsMessage: DatasetMessage? {
+    let sources = sources
+    guard sources.count > 1 else { return nil }
+    let paths = sources.map { "`\($0)`" }.list("or")
+    let areApart = sources.firstDuplicate(by: \.self) == nil
+    let fix = areApart ? "Set `annotations` to \(paths)" : "Move all formats but one to another folder"
+    return "Images are annotated in several formats, and the objects of all formats are combined. \(fix)."
+  }
+
   /// The names of the formats, grouped by their file extension, for errors.
   private static let formatDescriptions = fileExtensions.map { fileExtension in
     let names = annotationFormats.filter { $0.fileExtension == fileExtension }.map { $0.name }

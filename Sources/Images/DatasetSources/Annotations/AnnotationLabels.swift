@@ -1,10 +1,17 @@
 /// The categories of the annotated objects in each image, as the labels of a dataset for object detection.
 struct AnnotationLabels {
-  private let unlabeled: DatasetManifest
+  private var unlabeled: DatasetManifest
   private let path: String
 
   /// The categories of each entry; `nil` if the annotations do not list it.
   private var categories: [Set<String>?]
+
+  /// For each entry, the lists of categories that deny all others: that of each annotator, and an empty one if it is
+  /// listed as negative.
+  private var answers: [[[String]]]
+
+  /// The names of the annotated images and of the files that fit no entry, without their folders.
+  private let unmatchedNames: Set<String>
 
   /// Whether the annotations list a negative entry: one without objects, or with only a tag such as `Normal`.
   private let listsNegatives: Bool
@@ -14,11 +21,15 @@ struct AnnotationLabels {
   init(of manifest: DatasetManifest, annotatedIn path: String, _ settings: DatasetSettings) throws {
     unlabeled = manifest
     self.path = path
-    let annotatedImages = try AnnotationFiles(path: path).images
+    let files = try AnnotationFiles(path: path)
+    let annotatedImages = files.images
     let images = try ImageMatcher(manifest.entries).images(for: annotatedImages.map(\.matchKeys), location: path)
     listsNegatives = zip(annotatedImages, images).contains { annotated, image in
       image != nil && !annotated.objects.map(\.category).contains(where: MultiLabel.isFinding(label:))
     }
+    let unmatched = zip(annotatedImages, images).filter { $1 == nil && $0.hasOutlines }.map(\.0.paths[0])
+    unmatchedNames = Set((unmatched + files.unrecognizedFiles).map { ImageMatchKey($0).name })
+    answers = manifest.entries.map { _ in [] }
     let excludedValues = settings.maskValues.irrelevant + settings.maskValues.customRegions.flatMap(\.values)
     let excluded = settings.maskValues.labels.filter { excludedValues.contains($0.value) }.map(\.name)
     categories = manifest.entries.map { _ in nil }
@@ -26,10 +37,13 @@ struct AnnotationLabels {
       // With one class per image, a tag or the line of a ruler would make most images ambiguous.
       let objects = annotated.objects.filter { $0.outline != nil || settings.labelPolicy != nil }
       let found = objects.map(\.category).filter { settings.classes?.contains($0) ?? !excluded.contains($0) }
+      let isNegative = objects.isEmpty || !objects.map(\.category).allSatisfy(MultiLabel.isFinding(label:))
       for index in image.entryIndices {
         categories[index] = (categories[index] ?? []).union(found)
+        answers[index] += annotated.answers + (isNegative ? [[]] : [])
       }
     }
+    if let text = files.severalFormatsMessage { unlabeled.notes.append(ManifestNote(text, kind: .contradiction)) }
   }
 
   /// Returns a manifest in which the class of each image is the category of its objects. Images without objects, or
@@ -67,23 +81,29 @@ struct AnnotationLabels {
     manifest.entries = []
     var unknown: [String] = []
     var assumed: [String] = []
-    for (var entry, found) in zip(unlabeled.entries, categories) {
+    var disputed: [String] = []
+    for (var entry, (found, answers)) in zip(unlabeled.entries, zip(categories, answers)) {
       guard annotatedSplits.isEmpty || annotatedSplits.contains(entry.split), found != nil || !listsNegatives else {
         unknown.append(entry.name)
         continue
       }
       if found == nil { assumed.append(entry.name) }
-      entry.labels = policy.labels(listing: (found ?? []).sorted())
+      let labels = policy.labels(listing: (found ?? []).sorted())
+      let denied = labels.present.filter { label in
+        (policy.names.isEmpty ? MultiLabel.isFinding(label: label) : policy.names.contains(label))
+          && answers.contains { !$0.contains { policy.label(named: $0) == label } }
+      }
+      if !denied.isEmpty { disputed.append(entry.name) }
+      entry.labels = policy.settling(denied, in: labels)
       manifest.entries.append(entry)
     }
     manifest.notes.add(.omission, "Left out images without annotations", files: unknown)
     manifest.notes.add(.unused, "Images without annotations count as having no objects", files: assumed)
-    let disputed = zip(unlabeled.entries.map(\.name), categories.map { $0 ?? [] }).filter {
-      Set($1.map(MultiLabel.isFinding(label:))).count > 1
-    }
-    manifest.notes.add(
-      .omission, "Images that are also annotated as having no finding keep their objects", files: disputed.map(\.0),
-      classes: disputed.map { $1.sorted() })
+    manifest.notes += policy.doubt("Images whose annotations disagree on a label", files: disputed)
+    manifest.notes += .doubt(
+      "Images that would be negative, although annotations of another folder or format have their name",
+      files: assumed.filter { policy.values[""] == nil && unmatchedNames.contains(ImageMatchKey($0).name) },
+      fix: #"Correct these annotations, or set `label_values: {"": negative}` in `data`"#)
     return manifest
   }
 }

@@ -98,10 +98,14 @@ struct LabelStudioFile: AnnotationFormat {
     try tasks.enumerated().filter { !$1.paths.isEmpty }.map { index, task in
       let regions = task.completed.flatMap(\.result)
       let size = regions.lazy.compactMap { PixelSize(declaredHeight: $0.height, width: $0.width) }.first ?? .unit
-      let objects = try regions.compactMap(\.value).flatMap {
-        try $0.objects(in: size, location: "\(file.location): [\(index)]")
+      let objects = try task.completed.map { annotation in
+        try annotation.result.compactMap(\.value).flatMap {
+          try $0.objects(in: size, location: "\(file.location): [\(index)]")
+        }
       }
-      return AnnotatedImage(paths: task.paths, size: size, objects: objects, isSkipped: task.completed.isEmpty)
+      return AnnotatedImage(
+        paths: task.paths, size: size, objects: Array(objects.joined()), isSkipped: objects.isEmpty,
+        answers: objects.map { $0.map(\.category) })
     }
   }
 }

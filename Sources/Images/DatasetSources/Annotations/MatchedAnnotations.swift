@@ -58,12 +58,8 @@ struct MatchedAnnotations {
     }
     let lines = [manifest.layoutDescription].compactMap(\.self) + files.formatNotes.sorted()
     manifest.layoutDescription = lines.joined(separator: "\n")
-    if files.sources.count > 1 {
-      let paths = files.sources.map { "`\($0)`" }.list("or")
-      let areApart = files.sources.firstDuplicate(by: \.self) == nil
-      let fix = areApart ? "Set `annotations` to \(paths)" : "Move all formats but one to another folder"
-      manifest.notes.warn(
-        "Images are annotated in several formats, and the objects of all formats are combined. \(fix).")
+    if let text = files.severalFormatsMessage, !manifest.notes.contains(where: { $0.message == text }) {
+      manifest.notes.warn(text)
     }
     let count = Set(pairs.compactMap(\.image)).count
     if count < matcher.images.count {

@@ -22,6 +22,11 @@ package struct ImageLabels: Sendable, Equatable {
     self.others = others
   }
 
+  /// Returns a copy in which some labels have another value.
+  func setting(_ labels: [String], to value: Value) -> ImageLabels {
+    ImageLabels(values.merging(labels.map { ($0, value) }) { $1 }, others: others)
+  }
+
   package subscript(label: String) -> Value { values[label] ?? others }
 
   /// The labels that the image has, in alphabetical order.

@@ -2,7 +2,7 @@ import Documents
 
 /// The columns of a table that have one label each, such as CheXpert's.
 struct LabelColumns {
-  /// The warnings about columns that are probably not read as they were meant.
+  /// The warnings and doubts about columns that are probably not read as they were meant.
   private(set) var notes: [ManifestNote] = []
 
   /// The distinct values in the columns of the findings.
@@ -51,17 +51,18 @@ struct LabelColumns {
       if isFinding, negatives.isStrictSuperset(of: [""]) { withBlanks.append(name) }
     }
     guard hasFinding, valuesByCell.values.contains(.positive) else { return nil }
-    if !withBlanks.isEmpty, let note = policy.blankCellWarning(for: withBlanks.map(quoted).shortList(maxCount: 3)) {
+    // A column such as `No Finding` marks the negative images of all labels.
+    let ofNormal = columns.filter { !MultiLabel.isFinding(label: $0.name) }
+    let marksNormal = table.rows.contains { row in ofNormal.contains { valuesByCell[row.cells[$0.index]] == .positive }
+    }
+    let hasBlankRow = table.rows.contains { row in columns.allSatisfy { trimmed(row.cells[$0.index]).isEmpty } }
+    if withBlanks.isEmpty, marksNormal, hasBlankRow { withBlanks = names }
+    if !withBlanks.isEmpty, let note = policy.blankCellDoubt(for: withBlanks.map(quoted).shortList(maxCount: 3)) {
       notes.append(note)
     }
   }
 
   var names: [String] { columns.map(\.name) }
-
-  /// Returns whether the rows of an image differ in a label.
-  func disagree(_ rows: [CSVTable.Row]) -> Bool {
-    rows.dropFirst().contains { labels(in: [$0]) != labels(in: [rows[0]]) }
-  }
 
   func labels(in rows: [CSVTable.Row]) -> ImageLabels {
     let values = columns.map { name, index in

@@ -2,6 +2,8 @@ import Documents
 
 /// A column whose cells list labels, such as `Edema|Mass` or `['Edema', 'Mass']`.
 struct LabelList {
+  private static let punctuation = "|;,/+"
+
   private let policy: LabelPolicy
 
   /// The labels that occur, each in one spelling.
@@ -19,14 +21,34 @@ struct LabelList {
     let items = Set(itemsByCell.values.joined())
     names = items.sorted().uniqued(by: MultiLabel.spellingKey)
     let marksNegatives = items.contains { !MultiLabel.isFinding(label: $0) }
-    if cells.contains(""), marksNegatives, let note = policy.blankCellWarning(for: "the column of labels") {
+    if cells.contains(""), marksNegatives, let note = policy.blankCellDoubt(for: "the column of labels") {
       notes.append(note)
     }
-    let others = Self.possibleSeparators(in: items, known: policy.names)
-    guard let example = items.sorted().first(where: { $0.contains(where: others.contains) }) else { return }
-    let all = policy.separators.filter { separator in cells.contains { $0.contains(separator) } } + others
-    notes.warn(
-      "\(quoted(example)) is read as a single label. If it lists several, set `label_separator: \"\(all)\"`.")
+    if let doubt = doubt(aboutSeparatorsIn: items, of: cells) { notes.append(doubt) }
+  }
+
+  /// Returns a doubt if an item may be a list, whose labels would then be missed; `nil` if there is none.
+  private func doubt(aboutSeparatorsIn items: Set<String>, of cells: Set<String>) -> ManifestNote? {
+    let named = policy.names + policy.aliases.keys
+    let likely = Self.possibleSeparators(in: items, known: named)
+    let possible = likely + Self.punctuation
+    let wanted = named + (policy.names.isEmpty ? items.filter(MultiLabel.isFinding(label:)) : [])
+    let keys = Set(wanted.map(MultiLabel.spellingKey))
+    let list = items.sorted().first { item in
+      let parts = Self.items(of: item, separators: possible)
+      guard parts != [item], !item.isEmpty, MultiLabel.label(spelled: item, among: named) == nil else { return false }
+      return parts.map(MultiLabel.spellingKey).contains(where: keys.contains)
+        || policy.names.isEmpty && item.contains(where: likely.contains)
+    }
+    guard let list else { return nil }
+    let used = policy.separators.filter { separator in cells.contains { $0.contains(separator) } }
+    let all = String(Array(used + likely + Self.punctuation.filter { list.contains($0) }).uniqued())
+    let name = YAMLText.scalar(list).safeForLine
+    let text: DatasetMessage = """
+      \(quoted(list)) may list several labels. If so, set `label_separator: "\(all)"` in `data`. If it is one label, \
+      set `label_aliases: {\(name): \(name)}`.
+      """
+    return ManifestNote(text, kind: .contradiction)
   }
 
   func labels(in cells: [String]) -> ImageLabels {
@@ -47,14 +69,14 @@ struct LabelList {
     return cell.matches(of: /'([^']*)'|"([^"]*)"|([^\s,\[\]][^,\[\]]*)/).map { trimmed($0.1 ?? $0.2 ?? $0.3 ?? "") }
   }
 
-  /// Returns the characters that may separate labels. They are proposed or warned of, and never applied unasked.
+  /// Returns the characters that may separate labels. A study proposes them, and never applies them unasked.
   ///
   /// A character qualifies if it divides a cell into parts that all occur alone, or if it divides the cells into fewer
   /// distinct parts than there are distinct cells. A space qualifies in `scab`, `spot`, `scab spot`, but not in
   /// `tumor`, `no tumor`.
   /// - Parameter known: names that are labels, whether or not they occur alone.
   static func possibleSeparators(in cells: Set<String>, known: [String] = []) -> String {
-    "|;,/+ ".reduce("") { found, separator in
+    (punctuation + " ").reduce("") { found, separator in
       let texts = Set(cells.flatMap { items(of: $0, separators: found) }).subtracting(known)
       let alone = Set((texts + known).map(MultiLabel.spellingKey))
       let lists = texts.map { items(of: $0, separators: String(separator)).map(MultiLabel.spellingKey) }

@@ -21,6 +21,10 @@ package struct LabelPolicy: Codable, Sendable, Equatable {
 
   package var uncertain = Replacement.ignore
 
+  /// The value of a label on which the rows, annotations or masks of an image disagree; `nil` if it is not stated. Only
+  /// studies from before version 6 have such labels then, which are positive if any row or annotation says so.
+  package var disputed: ImageLabels.Value?
+
   package static let fields = [
     FieldDefinition(
       "labels",
@@ -45,6 +49,12 @@ package struct LabelPolicy: Codable, Sendable, Equatable {
       """
       What training makes of uncertain labels: `ignore` (default), `negative` or `positive`. They are always left out \
       of validation and testing.
+      """),
+    FieldDefinition(
+      "disputed_labels",
+      """
+      The meaning of a label on which the rows, annotations or masks of an image disagree: `uncertain`, `positive`, \
+      `negative` or `missing`.
       """),
   ]
 
@@ -75,6 +85,7 @@ package struct LabelPolicy: Codable, Sendable, Equatable {
       aliases[try Self.name(alias)] = try Self.name(label)
     }
     uncertain = try fields["uncertain_labels"]?.choice(Replacement.self) ?? uncertain
+    disputed = try fields["disputed_labels"]?.choice(ImageLabels.Value.self)
   }
 
   private static func name(_ field: DocumentField) throws -> String {
@@ -108,17 +119,28 @@ package struct LabelPolicy: Codable, Sendable, Equatable {
     }.map { ($0.key, $0.value) }
   }
 
-  /// Returns the warning about blank cells in a table that marks other negative images explicitly; `nil` if the study
+  /// Returns the doubt about blank cells in a table that marks other negative images explicitly; `nil` if the study
   /// file says what a blank means.
   /// - Parameter columns: the columns with such cells, as a phrase.
-  func blankCellWarning(for columns: String) -> ManifestNote? {
+  func blankCellDoubt(for columns: String) -> ManifestNote? {
     guard values[""] == nil else { return nil }
     let text: DatasetMessage = """
-      Blank cells of \(columns) count as negative, although the table marks other negative images explicitly. Set \
-      `label_values` to `{"": negative}` if that is right, and otherwise to `{"": missing}`. In an external test set, \
-      write `n/a` into the cells whose label is unknown.
+      Blank cells of \(columns) may be negative or not labeled yet, since the table marks other negative images \
+      explicitly. Fill them in, with `n/a` if the label is unknown, or set `label_values: {"": missing}` or \
+      `label_values: {"": negative}` in `data`.
       """
-    return ManifestNote(text, kind: .warning)
+    return ManifestNote(text, kind: .contradiction)
+  }
+
+  /// Returns the doubt about images with disputed labels; none if the study file says what these mean.
+  package func doubt(_ text: String, files: [String]) -> [ManifestNote] {
+    let fix = "Correct them, or set `disputed_labels: uncertain` in `data`, or `positive` if one finding suffices"
+    return .doubt(text, files: disputed == nil ? files : [], fix: fix)
+  }
+
+  /// Returns the labels of an image, of which the disputed ones have the value that the study file states.
+  package func settling(_ disputedLabels: [String], in labels: ImageLabels) -> ImageLabels {
+    disputed.map { labels.setting(disputedLabels, to: $0) } ?? labels
   }
 
   /// Returns the label for which a name stands. Case does not matter, and `_` is a space.

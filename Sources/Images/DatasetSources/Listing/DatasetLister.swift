@@ -14,7 +14,7 @@ package struct DatasetLister {
   package func manifest() throws -> DatasetManifest {
     var manifest = try labeledImages(countsUnlisted: true)
     manifest.namedLabels = settings.labelPolicy?.names ?? []
-    try validatePatients(in: &manifest)
+    try validatePatients(in: manifest)
     let foldCount: Int? = if case .random(let count) = settings.folds { count } else { nil }
     try settings.splitFiles?.apply(
       to: &manifest, foldCount: foldCount, imageColumn: settings.source.layout?.table?.columns[FieldName.image])
@@ -61,8 +61,8 @@ package struct DatasetLister {
   }
 
   private func labeledArrays(_ entries: [ManifestEntry]) throws -> DatasetManifest {
-    if let stated = settings.patients.source, entries.contains(where: \.patient.isNamed) {
-      throw PatientRule.error(forSources: ["the array `patients`", stated], at: settings.source.path)
+    if entries.contains(where: \.patient.isNamed) {
+      try settings.patients.requireAgreement(with: "the array `patients`", at: settings.source.path)
     }
     var manifest = DatasetManifest(entries: entries)
     manifest.notes += manifest.entries.mergePatients()
@@ -104,16 +104,15 @@ package struct DatasetLister {
     throw DatasetError(path, "the images have no labels. \(fix)").adding(details: listing.summaryLines)
   }
 
-  /// Rejects patterns in `patients` that match no image. If only some images lack a patient, it warns.
-  private func validatePatients(in manifest: inout DatasetManifest) throws {
-    let unnamed = manifest.entries.filter { !$0.patient.isNamed }
-    if unnamed.count < manifest.entries.count {
-      manifest.notes.add(.warning, "Images without a patient count as separate patients", files: unnamed.map(\.name))
-    } else if let first = unnamed.first, let pattern = settings.patients.patterns.first {
-      throw DatasetError(
-        settings.source.path,
-        "`patients`: \(quoted(pattern.text)) does not match the end of \(quoted(first.path)), nor of any other path")
-    }
+  /// Rejects patterns in `patients` that match no image.
+  private func validatePatients(in manifest: DatasetManifest) throws {
+    let patterns = settings.patients.patterns
+    guard let first = manifest.entries.first, let pattern = patterns.first,
+      patterns.firstMatches(in: manifest.entries.map(\.path), atEnd: true).allSatisfy({ $0 == nil })
+    else { return }
+    throw DatasetError(
+      settings.source.path,
+      "`patients`: \(quoted(pattern.text)) does not match the end of \(quoted(first.path)), nor of any other path")
   }
 
   /// Adds the counterexamples, images in which the shortcut conflicts with the label, as a group of their own.

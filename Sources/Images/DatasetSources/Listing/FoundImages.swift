@@ -27,6 +27,9 @@ struct ImageRecord {
   /// The value of each field, such as `label`, from a path placeholder or a table cell. Empty cells are included.
   var values: [String: String] = [:]
 
+  /// The values in the path for which the table has another one.
+  var replacedValues: [String: String] = [:]
+
   /// The table rows of the image. They differ only in their boxes and, if it may have several, in their labels.
   var rows: [CSVTable.Row] = []
 

@@ -7,7 +7,7 @@ extension ImageListing {
   /// - Parameters:
   ///   - patients: the rule that the user has stated.
   ///   - defaultPatterns: capture `{patient}` and `{view}` at the end of a path, if nothing else states them.
-  /// - Throws: `DatasetError` if the patients have two sources.
+  /// - Throws: `DatasetError` if the dataset names patients, and the rule is `none`.
   package func manifest(
     patients: PatientRule = .unstated, defaultPatterns: [WildcardPattern] = []
   ) throws -> DatasetManifest {
@@ -16,9 +16,12 @@ extension ImageListing {
         layout.path, expected: "at most \(DatasetManifest.maxImages) images", found: "\(records.count)")
     }
     var finder = finder
-    var entries = try entries(of: recordsWithPatients(by: patients, or: defaultPatterns), finder: &finder)
+    let (named, sources) = try recordsWithPatients(by: patients, or: defaultPatterns)
+    var entries = try entries(of: named, finder: &finder)
     let patientNotes = entries.mergePatients()
     setPositions(of: &entries, patterns: patients == .eachFile ? [] : patients.patterns + defaultPatterns)
+    // This comes after the volumes are formed, since the joined patients may each have one.
+    if sources.count > 1 { entries.joinPatients(namedBy: sources) }
     var manifest = DatasetManifest(
       entries: entries, missingFiles: found.missingFiles, unusableFiles: found.unusableFiles)
     manifest.notes = found.notes + finder.takeDICOMSeriesNotes() + patientNotes
@@ -35,10 +38,8 @@ extension ImageListing {
     manifest.labelColumns = labelColumns?.names ?? []
     manifest.labelValues = labelColumns?.values.sorted() ?? []
     manifest.notes += labelColumns?.notes ?? labelList.notes
-    let disputed = records.filter { $0.rows.count > 1 && isDisputed($0) }
-    manifest.notes.add(
-      .omission, "Images whose rows contradict each other have each label that any row gives them",
-      files: disputed.map(\.file.name), classes: disputed.map { labels(of: $0, in: $0.rows).present })
+    let disputed = records.filter { !disputedLabels(of: $0, in: $0.rows).isEmpty }.map(\.file.name)
+    manifest.notes += layout.labelRule.policy?.doubt("Images whose rows disagree on a label", files: disputed) ?? []
     if let table {
       manifest.notes += notes(onRowsWithoutImageIn: table) + notes(onOtherImagesIn: table)
       manifest.notes += notes(onContradictionsIn: table)
@@ -52,41 +53,50 @@ extension ImageListing {
     if hasBoxes, let note = table?.boxFormatNote { manifest.notes.append(note) }
   }
 
-  /// Returns whether the rows of an image with several labels contradict each other, as two readers may.
-  private func isDisputed(_ record: ImageRecord) -> Bool {
-    guard layout.labelRule.readsLists else { return false }
-    if let labelColumns, table?.columns[FieldName.box] == nil { return labelColumns.disagree(record.rows) }
+  /// Returns the labels that one row of an image has and another denies, as two readers may.
+  private func disputedLabels(of record: ImageRecord, in rows: [CSVTable.Row]) -> [String] {
+    guard rows.count > 1, let policy = layout.labelRule.policy else { return [] }
+    let isFinding = labelColumns == nil ? MultiLabel.isFinding(label:) : MultiLabel.isFinding(column:)
+    let answers = rows.map { labels(of: record, in: [$0]) }
     // A row per box or per finding has only that label, but a row without findings denies all.
-    let denies = { (row: CSVTable.Row) in
-      labelColumns == nil
-        ? labelCells(of: [row], or: []).contains { !MultiLabel.isFinding(label: $0) }
-        : labels(of: record, in: [row]).present.isEmpty
+    let areComplete =
+      table?.columns[FieldName.box] == nil && (labelColumns != nil || answers.contains { $0.present.count > 1 })
+    let complete = answers.filter { areComplete || !$0.present.contains(where: isFinding) }
+    return answers.flatMap(\.present).uniqued().filter { label in
+      (policy.names.isEmpty ? isFinding(label) : policy.names.contains(label))
+        && complete.contains { [.negative, .uncertain].contains($0[label]) }
     }
-    return Set(record.rows.map(denies)).count > 1
   }
 
   /// The rows of the table if it lists the images, and otherwise none.
   private var listingRows: [CSVTable.Row] { layout.isTableOnly ? table?.csv.rows ?? [] : [] }
 
-  /// Returns the records with their final patients and views.
-  private func recordsWithPatients(by rule: PatientRule, or defaults: [WildcardPattern]) throws -> [ImageRecord] {
+  /// Returns the records with their final views and a patient, and the names that each source of patients gives them.
+  private func recordsWithPatients(
+    by rule: PatientRule, or defaults: [WildcardPattern]
+  ) throws -> (records: [ImageRecord], sources: [[String?]]) {
     let hasField = layout.perImageFields.contains(FieldName.patient)
     // A column on which the table is joined only repeats the field of the paths.
     let column = table?.joinKeys.contains(FieldName.patient) == true ? nil : table?.columnNames.patient
-    let sources = [hasField ? "`{patient}` in the paths" : nil, column.map { "the column \(quoted($0))" }, rule.source]
-      .compactMap(\.self)
-    guard sources.count <= 1 else { throw PatientRule.error(forSources: sources, at: layout.path) }
-    let patterns = rule == .unstated ? defaults : rule.patterns
-    let capturesPatients = !hasField && column == nil
-    return zip(records, patterns.firstMatches(in: records.map(\.file.path), atEnd: true)).map { original, captured in
+    let source = column.map { "the column \(quoted($0))" } ?? (hasField ? "`{patient}` in the paths" : nil)
+    if let source { try rule.requireAgreement(with: source, at: layout.path) }
+    let matches = (rule == .unstated ? defaults : rule.patterns).firstMatches(in: records.map(\.file.path), atEnd: true)
+    var sources: [[String?]] = []
+    if let table, column != nil {
+      sources.append(records.map { $0.rows.first.flatMap { table.values(of: $0)[FieldName.patient] } })
+    }
+    if hasField { sources.append(records.map { $0.replacedValues[FieldName.patient] ?? $0[FieldName.patient] }) }
+    if rule.statesPatients { sources.append(matches.map { $0?[FieldName.patient] }) }
+    let named = zip(records, matches).map { original, captured in
       var record = original
-      if capturesPatients, let name = captured?[FieldName.patient] { record.values[FieldName.patient] = name }
+      if source == nil, let name = captured?[FieldName.patient] { record.values[FieldName.patient] = name }
       let lacksView = record[FieldName.view].flatMap(TextNormalization.normalizedValue) == nil
       if lacksView, captured != nil || record[FieldName.view] == nil {
         record.values[FieldName.view] = captured?[FieldName.view]
       }
       return record
     }
+    return (named, sources)
   }
 
   /// Returns an entry per record. Its `cells` are in the order of the column names that `addMetadata` sets.
@@ -148,8 +158,9 @@ extension ImageListing {
 
   /// Returns the labels in some rows of an image; none unless it may have several.
   private func labels(of record: ImageRecord, in rows: [CSVTable.Row]) -> ImageLabels {
-    guard layout.labelRule.readsLists else { return ImageLabels() }
-    return labelColumns?.labels(in: rows) ?? labelList.labels(in: labelCells(of: rows, or: record.classes))
+    guard let policy = layout.labelRule.policy else { return ImageLabels() }
+    let all = labelColumns?.labels(in: rows) ?? labelList.labels(in: labelCells(of: rows, or: record.classes))
+    return policy.settling(disputedLabels(of: record, in: rows), in: all)
   }
 
   private func split(of record: ImageRecord, among splits: [String: DatasetSplit]) throws -> DatasetSplit? {

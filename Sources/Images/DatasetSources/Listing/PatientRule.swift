@@ -1,6 +1,6 @@
 import Documents
 
-/// The patients of images whose pattern and table name none: the YAML key `patients`, or `--patients`.
+/// A source of patients besides the paths and the table: the YAML key `patients`, or `--patients`.
 package enum PatientRule: Codable, Sendable, Equatable {
   /// The user has set no rule, so patients come from the layout or from DICOM headers, or are unknown.
   case unstated
@@ -10,11 +10,6 @@ package enum PatientRule: Codable, Sendable, Equatable {
 
   /// The first pattern that matches the end of an image's path captures its `{patient}`, and any `{view}`.
   case patterns([WildcardPattern])
-
-  /// Whether this is the pattern `{patient}.*`, by which users say that the patients in the DICOM headers are wrong.
-  package var overridesHeaders: Bool {
-    self == .patterns([WildcardPattern(parts: [.field(FieldName.patient), .literal("."), .anything])])
-  }
 
   package init(_ field: DocumentField) throws {
     guard field.node.text != "none" else {
@@ -38,15 +33,31 @@ package enum PatientRule: Codable, Sendable, Equatable {
   /// The value of the field `patients`; `nil` if it is not set.
   package var yamlValue: YAMLValue? { self == .unstated ? nil : self == .eachFile ? "none" : patterns.yamlValue }
 
-  /// The rule as a source of patients, for errors; `nil` if it states none.
-  package var source: String? {
-    if self == .eachFile { return "`none` in `patients` or --patients" }
-    return patterns.first { $0.fields.contains(FieldName.patient) }.map {
-      "the pattern \(quoted($0.text)) in `patients`"
-    }
+  /// Whether the rule says who the patients are. A pattern may only capture the views.
+  package var statesPatients: Bool { self == .eachFile || patterns.contains { $0.fields.contains(FieldName.patient) } }
+
+  /// Throws if the rule is `none`, since the dataset names its patients in `source`.
+  func requireAgreement(with source: String, at location: String) throws {
+    guard self == .eachFile else { return }
+    throw DatasetError(
+      location, "the patients are stated by \(source), and as `none` in `patients` or --patients. Remove one of these")
+  }
+}
+
+/// The use of the patient IDs in DICOM headers: the YAML key `ignore_dicom_patients`, or `--ignore-dicom-patients`.
+package enum HeaderPatients: String, Codable, Sendable {
+  /// Images of one site that have the same ID are one patient, whatever else states the patients.
+  case joined
+
+  case ignored
+
+  package static let field = "ignore_dicom_patients"
+
+  package init(areIgnored: Bool) {
+    self = areIgnored ? .ignored : .joined
   }
 
-  static func error(forSources sources: [String], at location: String) -> DatasetError {
-    DatasetError(location, "the patients are stated by \(sources.list("and")). Keep one, and remove or rename the rest")
+  package init(_ fields: DocumentFields) throws {
+    self.init(areIgnored: try fields[Self.field]?.bool() ?? false)
   }
 }

@@ -23,7 +23,7 @@ struct TableJoin {
     guard !matchedLines.isEmpty else { throw noMatchError(image: found.records.first) }
     found.records = try matches.images.flatMap { try joining($0.rows, to: $0.record) }
     found.unusableFiles = matches.unusable.map(\.file)
-    found.notes += matches.notes + notes(onSharedRowsOf: found.records)
+    found.notes += matches.notes + notes(onSharedRowsOf: found.records) + doubts(aboutLabelsOf: found.records)
 
     found.rowsWithoutImage = table.csv.rows.filter { !matchedLines.contains($0.location) }
     let unlisted = matches.images.filter { $0.rows.isEmpty && needsRow($0.record) }.map(\.record)
@@ -90,7 +90,7 @@ struct TableJoin {
     for (field, cell) in table.values(of: rows[0]) {
       // The value from the path is kept if the cell is empty, or is a join key, which differs only in formatting.
       let isKept = record.values[field] != nil && (cell.isEmpty || table.joinKeys.contains(field))
-      if !isKept { record.values[field] = cell }
+      if !isKept { record.replacedValues[field] = record.values.updateValue(cell, forKey: field) }
     }
     return record
   }
@@ -126,6 +126,17 @@ struct TableJoin {
     return DatasetError(table.csv.file, "no row matches the `{\(field)}` in the path of any image: \(examples)")
   }
 
+  /// Returns a doubt if the path and the row of an image have different labels.
+  private func doubts(aboutLabelsOf records: [ImageRecord]) -> [ManifestNote] {
+    let differing = records.filter { record in
+      guard !layout.labelRule.readsLists, let inPath = record.replacedValues[FieldName.label] else { return false }
+      return Set([inPath, record[FieldName.label] ?? ""].map(TextNormalization.normalizedValue)).count > 1
+    }
+    return .doubt(
+      "Images whose path and row have different labels", files: differing.map(\.file.name),
+      fix: "If the table is right, replace `{label}` in `images` by `*`; otherwise rename its column")
+  }
+
   /// Returns a note if rows apply to several files. IDs may repeat across folders, so that the matches may be wrong.
   private func notes(onSharedRowsOf records: [ImageRecord]) -> [ManifestNote] {
     // If the patients are known, it is normal that a row describes all images of a patient.
@@ -133,6 +144,19 @@ struct TableJoin {
     let byLine = Dictionary(grouping: records.filter { !$0.rows.isEmpty }) { $0.rows[0].location }
     let shared = byLine.filter { $0.value.count > 1 }
     guard let sharing = shared.min(by: { $0.key < $1.key })?.value else { return [] }
+    // Equally named files of one view are probably those of different collections, of which the table describes one.
+    let namesakes = shared.values.filter { files in
+      files.firstDuplicate { [$0.file.name.split(separator: "/").last.map(String.init), $0[FieldName.view]] } != nil
+    }
+    let hasLabels =
+      layout.labelRule.readsLists
+      || (table.columns[FieldName.label] != nil && !layout.pathFields.contains(FieldName.label))
+    if hasLabels, !namesakes.isEmpty {
+      return .doubt(
+        "Files of one name in different folders that get their label from one row",
+        files: namesakes.joined().map(\.file.name).sorted(),
+        fix: "Make `images` more specific or, if they belong together, use `{patient}` or `{view}` in it")
+    }
     let names = sharing.prefix(2).map { quoted($0.file.name) }.list("and")
     let advice = "If they show one patient, call the placeholder `{patient}`; otherwise make `images` more specific."
     let start = "Rows of the table that apply to several files: \(shared.count)"

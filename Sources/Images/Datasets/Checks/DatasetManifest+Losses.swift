@@ -28,17 +28,26 @@ extension DatasetManifest {
       let affected = copies.map { (names($0) + names($1)).uniqued() }
       notes.append(ManifestNote(message, kind: .omission, affectedImages: affected))
     }
-    let marked = samples.map { sample in
-      (sample.name, findings.filter { sample.masksByLabel[$0]?.position != nil && sample.labels[$0] == .negative })
-    }.filter { !$1.isEmpty }
-    notes.add(
-      .omission, "Images that have a mask of a label, but count as negative", files: marked.map(\.0),
-      classes: marked.map(\.1))
     // A class may have lost all of its images.
     let lost = notes.flatMap(\.affectedImages).joined().filter { !ClassName.isMissing($0) }
     warnOfLosses(
       among: images, classes: !findings.isEmpty ? findings : areSelected ? classes : (classes + lost).uniqued())
     noteUnknownLabels(of: findings)
+  }
+
+  /// Gives the labels that are negative, although their image has a mask of them, the value of disputed labels.
+  mutating func settleMaskedNegatives(in images: inout StoredImages, by policy: LabelPolicy) {
+    let findings = findings
+    var settled: [String: ImageLabels] = [:]
+    for (index, sample) in images.samples.enumerated() {
+      let marked = findings.filter { sample.masksByLabel[$0]?.position != nil && sample.labels[$0] == .negative }
+      guard !marked.isEmpty else { continue }
+      images.samples[index].labels = policy.settling(marked, in: sample.labels)
+      settled[sample.fileName] = images.samples[index].labels
+    }
+    entries.set(\.labels, byName: settled)
+    images.entries.set(\.labels, byName: settled)
+    notes += policy.doubt("Images that have a mask of a label, but are negative", files: settled.keys.sorted())
   }
 
   private mutating func warnOfLosses(among images: StoredImages, classes: [String]) {

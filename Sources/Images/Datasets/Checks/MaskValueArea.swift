@@ -45,7 +45,11 @@ extension DatasetChecks {
   /// Warns about mask values and labels that may have been misinterpreted, such as the background value of a trimap
   /// that counts as relevant.
   func checkInferenceSettings() {
-    for remark in RawLabel.warnings(among: manifest.rawLabels) { warn(isSerious: settings.classes == nil, "\(remark)") }
+    let areListed = settings.classes != nil || settings.label != nil
+    if let text = RawLabel.emptyLabelWarning(among: manifest.rawLabels) { warn(isSerious: !areListed, "\(text)") }
+    if !areListed, let text = RawLabel.placeholderDoubt(among: summary.classes) {
+      warn(DatasetWarning("\(text)", canOverturnConclusion: true, topic: .misreading))
+    }
     let values = images.masks.presentValues
     let counts = images.masks.counts
     guard settings.maskValues.configuredValues.isEmpty, settings.maskValues.labels.isEmpty,

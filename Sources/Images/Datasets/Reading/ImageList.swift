@@ -28,8 +28,11 @@ package struct ImageList {
   /// The patients that a column of a table states.
   private var tablePatients: Set<Patient> = []
 
-  /// Whether the user has stated no rule for the patients, so that DICOM headers count for files without one.
+  /// Whether the IDs in DICOM headers identify the patients of the training images.
   private(set) var heedsHeaders = false
+
+  /// Why an external test set gives no valid results until the user says more about it; `nil` if it does.
+  package private(set) var obstacle: String?
 
   enum Purpose {
     /// The entries have ground-truth classes. Images that a table lists may be missing.
@@ -74,8 +77,24 @@ package struct ImageList {
     if preprocessing.settings.labelPolicy == nil {
       keepImages(of: preprocessing.format.classes, in: dataset, warn: warn)
     }
-    addHeaderPatients(dataset.patients, preprocessing)
-    try checkPatients(dataset.patients, preprocessing, location: dataset.path)
+    try findPatients(dataset.patients, dataset.headerPatients, preprocessing, location: dataset.path)
+    guard dataset.headerPatients != nil else { return }
+    let doubt = manifest.notes(ofKinds: .contradiction).first
+    obstacle = doubt.map { "\($0.text) For a test set, correct its files: it has no `data` of its own" }
+    guard doubt == nil, dataset.patients != .eachFile,
+      entries.exceedsTenth(ofClass: \.label, where: { !$0.patient.isNamed })
+    else { return }
+    let names = entries.filter { !$0.patient.isNamed }.prefix(3).map { quoted($0.name) }.joined(separator: ", ")
+    let fix =
+      entries.contains(where: \.patient.isStated)
+      ? "Give each image a patient, which can be one of its own"
+      : """
+      Add a column `patient`, or --patients with a pattern such as '{patient}_*'. If each file is another patient, add \
+      --patients none. In a study file, write `external: {folder: PATH, patients: none}` or the like
+      """
+    obstacle = """
+      the patients of \(names), … are not stated, and results seem too certain if a patient has several images. \(fix)
+      """
   }
 
   private mutating func keepImages(of classes: [String], in dataset: ExternalDataset, warn: (String) -> Void) {
@@ -149,8 +168,7 @@ package struct ImageList {
         unusableFiles.append(try UnusableFile(file.name, error))
       }
     }
-    addHeaderPatients(patients, preprocessing)
-    try checkPatients(patients, preprocessing, location: paths.prefix(3).joined(separator: ", "))
+    try findPatients(patients, nil, preprocessing, location: paths.prefix(3).joined(separator: ", "))
   }
 
   private init(_ entries: [ManifestEntry], purpose: Purpose) {
@@ -185,7 +203,7 @@ package struct ImageList {
     unusableFiles += manifest.unusableFiles
     switch purpose {
     case .test:
-      omissions += manifest.notes(ofKinds: .omission, .missingImages, .unused, .warning)
+      omissions += manifest.notes(ofKinds: .omission, .missingImages, .unused, .warning, .contradiction)
       absentImages += manifest.notes(ofKinds: .missingImages)
     case .prediction:
       omissions += manifest.notes(ofKinds: .omission, .warning)
@@ -206,28 +224,33 @@ package struct ImageList {
     }
   }
 
-  /// Takes the patients from the DICOM headers as a study does: if nothing else states them, and the IDs differ.
-  private mutating func addHeaderPatients(_ rule: PatientRule, _ model: Preprocessing) {
-    heedsHeaders = rule != .eachFile
-    guard rule == .unstated, model.settings.patients != .eachFile, !entries.contains(where: \.patient.isNamed) else {
-      return
+  /// Joins the patients by the DICOM headers, and checks them.
+  /// - Parameter headers: `nil` to use the headers only if nothing else states the patients, as predictions do.
+  private mutating func findPatients(
+    _ rule: PatientRule, _ headers: HeaderPatients?, _ model: Preprocessing, location: String
+  ) throws {
+    let areNamed = entries.contains(where: \.patient.isNamed)
+    if let pattern = rule.patterns.first, let first = entries.first, !areNamed, entries.allSatisfy({ $0.view == nil }) {
+      throw DatasetError(
+        location, "the pattern \(quoted(pattern.text)) does not match the end of \(quoted(first.path))")
     }
-    let ids = GroupedImages.headers(of: entries.map { $0.pixels.isDICOM ? $0.pixels.files.first : nil }).map {
-      $0.flatMap { TextNormalization.normalizedPatient($0.patient) }
+    heedsHeaders = headers.map { $0 == .joined } ?? (rule != .eachFile)
+    let wereUnused = model.settings.patients == .eachFile || model.settings.headerPatients == .ignored
+    if headers == .joined || headers == nil && rule == .unstated && !areNamed && !wereUnused {
+      let found = GroupedImages.headers(of: entries.map { $0.pixels.isDICOM ? $0.pixels.files.first : nil })
+      let hasSites = headers != nil || purpose == .prediction
+      let joined = JoinedPatients(
+        zip(entries, found).map { ($0.patient, $0.name, hasSites ? $0.site : nil, $1?.patient ?? "") })
+      for (index, patient) in joined.patients.enumerated() {
+        entries[index].patientAliases += [entries[index].patient.statedName].compactMap(\.self)
+        entries[index].patient = patient
+      }
     }
-    guard Set(ids.compactMap(\.self)).count > 1 else { return }
-    for (index, first) in ids.firstIndices.enumerated() where ids[index] != nil {
-      entries[index].patient = .related(entries[first].name)
-    }
+    if rule != .eachFile { try checkPatients(rule, model, location: location) }
   }
 
   /// Checks that the images have the views that the model needs, and notes the files without a patient.
   private mutating func checkPatients(_ rule: PatientRule, _ model: Preprocessing, location: String) throws {
-    guard rule != .eachFile, let first = entries.first else { return }
-    if let pattern = rule.patterns.first, !entries.contains(where: { $0.patient.isNamed || $0.view != nil }) {
-      throw DatasetError(
-        location, "the pattern \(quoted(pattern.text)) does not match the end of \(quoted(first.path))")
-    }
     let needs = model.format.patients
     if let problem = needs.missingViewsProblem(in: entries)
       ?? (rule == .unstated ? model.mergingProblem(in: entries.filter { !tablePatients.contains($0.patient) }) : nil)

@@ -32,7 +32,7 @@ struct ColumnFolds {
       )
     }
     for (index, first) in images.patientNumbers.enumerated() where cells[index] != cells[first] {
-      // This is an error only for patients that the dataset names. Those of DICOM headers get a warning instead.
+      // This is an error only for patients that the dataset names. `Leaks` handles those of DICOM headers.
       guard images[index].patient.isStated else { continue }
       throw error("\(images[index].patient.description) is in the folds \(cells[first]) and \(cells[index])")
     }

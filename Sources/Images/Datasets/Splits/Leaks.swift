@@ -38,7 +38,7 @@ struct Leaks {
 
     self.areKept = areKept
     keptIndices = Array(samples.indices)
-    var ofPatients = leaks(in: related.headerGroups, among: keptIndices)
+    var ofPatients = leaks(in: related.owners, among: keptIndices)
     let isRelated = Set(related.copyGroups.enumerated().filter { $0 != $1 }.flatMap { [$0, $1] })
     let shown = keptIndices.filter { !isRelated.contains($0) || !isBlank(samples[$0]) }
     let copies = leaks(in: related.copyGroups, among: shown)
@@ -58,16 +58,6 @@ struct Leaks {
     obstacle = obstacle(keeping: keptIndices.filter(isNew).map { samples[$0] }, classes: classes, isBlank)
     self.areKept = obstacle != nil
     if obstacle == nil { keptIndices = keptIndices.filter(isNew) }
-  }
-
-  /// Makes it an obstacle that the files were stated to be of different patients, although their headers say otherwise.
-  mutating func noteDividedPatients(_ count: Int) {
-    guard count > 0 else { return }
-    obstacle = """
-      \(count.counted("patient")) in the DICOM headers would be in several splits. Do not state the patients. If \
-      the headers are wrong, state them in a column `patient` of a table or, if each file is another patient, by the \
-      pattern `{patient}.*`
-      """
   }
 
   /// The images that are in no split.

@@ -20,7 +20,7 @@ struct LinkedPatients {
   ///   - samples: the samples before splitting.
   ///   - groups: for each sample, a number that related samples have in common.
   init?(_ samples: [Sample], splitByPatients separate: [Sample], groups: [Int], areFoldsSites: Bool) {
-    guard samples.contains(where: \.patient.isStated) else { return nil }
+    guard samples.contains(where: \.patient.isNamed) else { return nil }
     let open = samples.indices.filter { samples[$0].split == nil }
     // If the folds are sites, only patients of the same site are linked, since a patient cannot move to another site's
     // fold.

@@ -9,22 +9,24 @@ struct RelatedImages {
   /// For each sample, the index of an earlier sample that it duplicates, or `nil` if it is not a duplicate.
   private(set) var originals: [Int?]
 
-  /// For each sample, the patient in its DICOM header, which must not be displayed. It is empty unless the headers tell
-  /// patients apart: anonymized files may all have the same ID, or none.
-  private let headerPatients: [String?]
+  /// Whether the DICOM headers tell patients apart, and the user has not denied it. Their IDs must not be displayed.
+  private let hasHeaders: Bool
 
-  /// Whether the DICOM headers are the source of the patients, since the study file states none.
+  /// Whether the headers join images, and whether they are the only source of the patients.
+  let joinsHeaders: Bool
   let usesHeaders: Bool
 
-  /// For each sample, the index of the first sample of its patient or file, before copies join several of them.
-  let owners: [Int]
+  /// The patients of the samples as they were read, before copies join several of them.
+  private let joined: JoinedPatients
+
+  /// For each sample as it was read, the index of the first sample of its patient or file.
+  var owners: [Int] { joined.owners }
 
   /// For each sample, the index of the first sample in its group of directly or indirectly related samples.
   private(set) var groups: [Int]
 
-  /// The same for copies alone, and for the patients in the headers if `usesHeaders`.
+  /// The same for copies alone.
   private(set) var copyGroups: [Int]
-  private(set) var headerGroups: [Int]
 
   /// A description of how related images were recognized and kept in one split; `nil` if there are none.
   private(set) var grouping: String?
@@ -49,35 +51,29 @@ struct RelatedImages {
       originals[second] = first
     }
     self.originals = originals
-    let ids = samples.map { TextNormalization.normalizedPatient($0.file.stack.origin.patient) }
-    headerPatients = Set(ids.compactMap(\.self)).count > 1 ? ids : []
-    usesHeaders =
-      !headerPatients.isEmpty && settings.patients == .unstated && !samples.contains(where: \.patient.isNamed)
+    hasHeaders = settings.headerPatients != .ignored && Set(samples.compactMap(\.headerPatient)).count > 1
+    let areNamed = samples.contains(where: \.patient.isNamed)
+    let isCurrent = settings.headerPatients != nil
+    let joins = hasHeaders && (isCurrent || settings.patients == .unstated && !areNamed)
+    joinsHeaders = joins
+    usesHeaders = joins && !areNamed
+    joined = JoinedPatients(
+      samples.map { ($0.patient, $0.fileName, isCurrent ? $0.site : nil, joins ? $0.file.stack.origin.patient : "") })
 
     func pairs(_ relatives: [Int?]) -> [(Int, Int)] { relatives.enumerated().map { ($0, $1 ?? $0) } }
 
-    let ofHeaders = usesHeaders ? pairs(zip(ids, ids.firstIndices).map { $0 == nil ? nil : $1 }) : []
     let ofCopies = pairs(originals) + similarPairs
-    groups = connectedComponents(count: samples.count, pairs: pairs(samples.patientNumbers) + ofHeaders + ofCopies)
+    groups = connectedComponents(count: samples.count, pairs: pairs(joined.owners) + ofCopies)
     copyGroups = connectedComponents(count: samples.count, pairs: ofCopies)
-    headerGroups = connectedComponents(count: samples.count, pairs: ofHeaders)
-    owners = usesHeaders ? headerGroups : samples.map(\.patient).firstIndices
-  }
-
-  /// Returns the number of patients in the headers whose images are in several splits.
-  func dividedHeaderCount(in samples: [Sample]) -> Int {
-    let known = zip(headerPatients, samples).compactMap { id, sample in id.map { ($0, Set([sample.splitOrFold])) } }
-    return Dictionary(known) { $0.union($1) }.values.count { $0.count > 1 }
-  }
-
-  /// Returns whether the images of some patient have several IDs in their headers.
-  func mixesHeaders(in samples: [Sample]) -> Bool {
-    let known = zip(headerPatients, samples).compactMap { id, sample in id.map { (sample.patient, Set([$0])) } }
-    return Dictionary(known) { $0.union($1) }.values.contains { $0.count > 1 }
   }
 
   /// Returns the hashes by which the patient of a sample is recognized in another dataset.
-  func patientHashes(of sample: Sample) -> [UInt64] { sample.patientHashes(withHeader: !headerPatients.isEmpty) }
+  func patientHashes(of sample: Sample) -> [UInt64] { sample.patientHashes(withHeader: hasHeaders) }
+
+  /// Returns whether the dataset or a header says whom a sample shows.
+  func knowsPatient(of sample: Sample) -> Bool {
+    !sample.statedNames.isEmpty || joinsHeaders && sample.headerPatient != nil
+  }
 
   /// Filters pairs of similar images. Pairs are dropped if they connect most images of a class, since similarity then
   /// does not indicate duplicates in that class.
@@ -99,10 +95,13 @@ struct RelatedImages {
     return others.filter { alike[samples[$0.0].classIndex] == nil && alike[samples[$0.1].classIndex] == nil }
   }
 
-  /// Assigns related images to a common patient, unless the dataset names the patients, or copies leave too few groups
-  /// for `splitCount` random splits.
+  /// Assigns related images to a common patient. Copies are not joined if the dataset names the patients, or if too few
+  /// groups would remain for `splitCount` random splits.
   mutating func group(_ samples: inout [Sample], splitCount: Int, classes: [String]) {
-    guard !samples.contains(where: \.patient.isNamed) else { return }
+    guard !samples.contains(where: \.patient.isNamed) else {
+      for (index, patient) in joined.patients.enumerated() { samples[index].patient = patient }
+      return
+    }
     let sizes = Dictionary(grouping: groups, by: \.self).mapValues(\.count)
     let patients = zip(samples, groups).map { sample, group -> Patient in
       sizes[group] == 1 && !usesHeaders ? sample.patient : .related(samples[group].name)
@@ -140,15 +139,15 @@ struct RelatedImages {
     let positions = Dictionary(uniqueKeysWithValues: zip(indices, 0...))
     var subset = self
     subset.originals = indices.map { originals[$0].flatMap { positions[$0] } }
-    for path in [\RelatedImages.groups, \.copyGroups, \.headerGroups] {
+    for path in [\RelatedImages.groups, \.copyGroups] {
       subset[keyPath: path] = indices.map { self[keyPath: path][$0] }.firstIndices
     }
     return subset
   }
 
   /// Describes how images were grouped, after all of them were assigned to splits, at random if `isRandom` is set.
-  mutating func describe(_ samples: [Sample], isRandom: Bool) {
-    compareHeaders(with: samples)
+  mutating func describe(_ samples: [Sample], isRandom: Bool, settings: DatasetSettings) {
+    checkPatients(of: samples, settings)
     guard isRandom else { return }
     let copyCount = zip(samples, originals).count { sample, original in
       original.map { !sample.isNeighbor(of: samples[$0]) } ?? false
@@ -162,42 +161,34 @@ struct RelatedImages {
       : "\(copyCount) images are duplicates or near-duplicates. Each is in the same split as its original."
   }
 
-  /// Warns if the patients in the DICOM headers are missing, or contradict the stated ones.
-  private mutating func compareHeaders(with samples: [Sample]) {
-    let known = zip(headerPatients, samples).compactMap { id, sample in id.map { (id: $0, sample: sample) } }
-    let idCount = Set(known.map(\.id)).count
-    let dividedCount = dividedHeaderCount(in: samples)
-    if dividedCount > 0, !usesHeaders {
-      let fix = "Correct the patients, or do not state them."
-      warnings.append(
-        DatasetWarning(
-          "\(dividedCount) of \(idCount) patients in the DICOM headers are in several splits.", details: fix,
-          canOverturnConclusion: true, topic: .leak))
+  /// Warns if only some images have a patient, or if a study from before version 6 divides those of the headers.
+  private mutating func checkPatients(of samples: [Sample], _ settings: DatasetSettings) {
+    let own = samples.filter { $0.group != CounterexampleGroup.counterexamples.name }.uniqued(by: \.fileName)
+    let unknown = own.filter { !knowsPatient(of: $0) }
+    if let first = unknown.first, unknown.count < own.count, settings.patients != .eachFile {
+      let text = "Images without a patient count as separate patients: \(unknown.count)"
+      warnings.append(DatasetWarning(DatasetMessage(text, suchAs: quoted(first.fileName)), canOverturnConclusion: true))
     }
-    let unknownCount = headerPatients.count - known.count
-    if usesHeaders, unknownCount > 0 {
-      let text = "Images without a patient in their DICOM headers count as separate patients: \(unknownCount)."
-      warnings.append(DatasetWarning("\(text)", canOverturnConclusion: true))
-    }
-    guard !usesHeaders else { return }
-    let patientCount = Set(known.map(\.sample.patient)).count
-    let hasOneToOne = Set(known.map { [$0.id: $0.sample.patient] }).count == min(idCount, patientCount)
-    guard !hasOneToOne else { return }
+    guard hasHeaders, !joinsHeaders else { return }
+    let known = samples.compactMap { sample in sample.headerPatient.map { ($0, Set([sample.splitOrFold])) } }
+    let splits = Dictionary(known) { $0.union($1) }.values
+    let count = splits.count { $0.count > 1 }
+    guard count > 0 else { return }
     warnings.append(
       DatasetWarning(
-        """
-        The DICOM headers contradict the stated patients: the images of \(patientCount.counted("patient")) have \
-        \(idCount) patient IDs, and these do not correspond one to one.
-        """, details: "To use the headers, do not state the patients.", canOverturnConclusion: true))
+        "\(count) of \(splits.count) patients in the DICOM headers are in several splits.",
+        details: "A new study keeps them together.", canOverturnConclusion: true, topic: .leak))
   }
 
   private static let minCopies = 0.01
 }
 
 extension Sample {
-  /// Returns a hash of the patient's name if it is stated, and on request one of the ID in the DICOM header.
+  fileprivate var headerPatient: String? { TextNormalization.normalizedPatient(file.stack.origin.patient) }
+
+  /// Returns a hash of each stated name of the patient, and on request one of the ID in the DICOM header.
   func patientHashes(withHeader: Bool) -> [UInt64] {
-    let names = [patient.statedName, withHeader ? file.stack.origin.patient : nil].compactMap(\.self)
+    let names = statedNames + (withHeader ? [file.stack.origin.patient] : [])
     return names.compactMap(TextNormalization.normalizedPatient).uniqued().map { name in
       Array("patient \(name)".utf8).withUnsafeBytes { BLAKE2b($0).shortDigest }
     }

@@ -34,11 +34,11 @@ struct DatasetBuilder {
   /// Whether the dataset or its headers name the patients of all but a tenth of each class, apart from counterexamples.
   private var areNamesComplete: Bool {
     let extra = CounterexampleGroup.counterexamples.name
-    guard related.usesHeaders else {
+    guard related.joinsHeaders else {
       return !manifest.entries.filter { $0.group != extra }.exceedsTenth(ofClass: \.label) { !$0.patient.isNamed }
     }
     return !images.samples.filter { $0.group != extra }.exceedsTenth(ofClass: \.classIndex) {
-      TextNormalization.normalizedPatient($0.file.stack.origin.patient) == nil
+      !related.knowsPatient(of: $0)
     }
   }
 

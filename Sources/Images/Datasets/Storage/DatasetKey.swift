@@ -56,7 +56,7 @@ private struct DatasetKeyHash {
     add(entry.pixels)
     if let site = entry.site { add("site \(site)") }
     if let position = entry.position { add(position.volume, position.number) }
-    add(entry.cells.joined(separator: "\0"))
+    add(entry.cells.joined(separator: "\0"), entry.patientAliases.joined(separator: "\0"))
     add(entry.labels.key, "\(entry.fold ?? -1)")
     switch entry.mask {
     case nil: add("no mask")

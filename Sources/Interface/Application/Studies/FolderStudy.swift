@@ -74,7 +74,7 @@ struct FolderStudy {
       throw HeatsweepError("--ignore border: \(folder.relativePath) has masks, which say what to ignore; omit `border`")
     }
     Logger.console.log(level: .notice, lines: [options.note(onNaming: self.options.ignored.first)].compactMap(\.self))
-    try write(draft, to: path, datasets: datasets)
+    try write(draft, to: path, continuing: stored, datasets: datasets)
     return try StudyFile(path: path)
   }
 
@@ -115,6 +115,7 @@ struct FolderStudy {
     let command = StudyDraft.command(for: folder, options, in: directory)
     var unstated = options
     unstated.patients = .unstated
+    unstated.headerPatients = .joined
     let unstatedCommand = StudyDraft.command(for: folder, unstated, in: directory)
     let folderName = StudyDraft.name(of: folder)
     var reusable: (name: String, checksum: StudyFileChecksum?)?
@@ -136,7 +137,7 @@ struct FolderStudy {
     return reusable ?? (name, nil)
   }
 
-  private func write(_ draft: StudyDraft, to path: String, datasets: DatasetStore) throws {
+  private func write(_ draft: StudyDraft, to path: String, continuing stored: Study?, datasets: DatasetStore) throws {
     Logger.console.log(level: .notice, lines: draft.notes)
     // A draft that needs no check is written like one whose check has found nothing.
     var check = StudyDraft.ConfounderCheckResult.nothingFound
@@ -145,7 +146,7 @@ struct FolderStudy {
       try WeightsDownload.fetchMissingModels(
         [draft.architecture.pretrainedWeights].compactMap(\.self), relativeTo: directory)
       do {
-        check = .done(group: try confounder(of: draft, datasets: datasets))
+        check = .done(group: try confounder(of: draft, continuing: stored, datasets: datasets))
       } catch {
         // The file is written anyway, since the fix may be a setting in it.
         try DurableFile.write(Data(draft.fileText(after: .failed).utf8), to: path)
@@ -159,9 +160,12 @@ struct FolderStudy {
 
   /// Preprocesses and caches the images, and returns the column of their table that is associated with the class;
   /// `nil` if there is none.
-  private func confounder(of draft: StudyDraft, datasets: DatasetStore) throws -> ScreenedColumn? {
+  private func confounder(
+    of draft: StudyDraft, continuing stored: Study?, datasets: DatasetStore
+  ) throws -> ScreenedColumn? {
     var settings = draft.dataset
     settings.skipsDamagedFiles = skipsDamagedFiles
+    settings.keepPatients(of: stored?.experiments.first?.source.customDataset?.settings)
     let images = try datasets.dataset(settings, seed: StudyDraft.seed, progress: datasets.report)
     guard let column = images.summary.screening.proposedGroup else { return nil }
     let consequence =

@@ -10,13 +10,10 @@ extension StudySource {
   /// patients, if they are copies, or if the initial weights know them. It also throws if files are misread. An
   /// experiment that has begun is not checked.
   package func requireValidTests(in run: StudyRun, draft options: StudyDraft.Options) throws {
-    let begun = StudyRun.storedStudy(in: run.directory)?.experiments.map(\.name) ?? []
-    for experiment in run.study.experiments where !begun.contains(experiment.name) {
+    try requireClearReading(in: run)
+    for experiment in run.newExperiments {
       guard let dataset = experiment.source.customDataset else { continue }
       let images = try dataset.load(from: run.datasets)
-      if let misreading = images.summary.warnings.first(where: { $0.topic == .misreading }) {
-        throw HeatsweepError("\(run.file ?? path): \(misreading.text)")
-      }
       guard images.summary.arePatientsStated else {
         let all = images.sets.all
         let unnamed = all.names.indices.filter { all.patientHashes.isEmpty || all.patientHashes[$0].isEmpty }
@@ -39,6 +36,27 @@ extension StudySource {
     }
   }
 
+  /// Throws `HeatsweepError` if the files of a new experiment are misread or their labels are in doubt, or if the study
+  /// file says too little about an external test set.
+  package func requireClearReading(in run: StudyRun) throws {
+    let file = run.file ?? path
+    for experiment in run.newExperiments {
+      let warnings = try experiment.source.customDataset?.load(from: run.datasets).summary.warnings
+      if let text = warnings?.first(where: { $0.topic == .misreading })?.text {
+        throw HeatsweepError("\(file): \(text)")
+      }
+    }
+    for experiment in run.newExperiments.uniqued(by: \.baseName) {
+      for testSet in run.study.external {
+        // A test set that cannot be read at all does not prevent the training.
+        guard let obstacle = try? ImageList(testSet, for: experiment.source.sharedPreprocessing).obstacle else {
+          continue
+        }
+        throw HeatsweepError("\(file): `external`: \(testSet.path): \(obstacle)")
+      }
+    }
+  }
+
   private func advice(
     forPatientsOf settings: DatasetSettings, file: String, hasSome: Bool, _ options: StudyDraft.Options
   ) -> String {
@@ -50,5 +68,13 @@ extension StudySource {
       settings.source.layout == nil
       ? "an array `patients`" : #"a column `patient` or a pattern such as `patients: "{patient}_*"`"#
     return "In `data` of \(file), add \(source), or `patients: none` if each image is another patient"
+  }
+}
+
+extension StudyRun {
+  /// The experiments that the output directory does not have yet.
+  fileprivate var newExperiments: [Experiment] {
+    let begun = StudyRun.storedStudy(in: directory)?.experiments.map(\.name) ?? []
+    return study.experiments.filter { !begun.contains($0.name) }
   }
 }

@@ -76,7 +76,10 @@ package struct StudySource {
     try options.requireNothingIgnored(in: path)
     guard options == StudyDraft.Options() else {
       throw HeatsweepError(
-        "--model, --epochs, --patients and --counterexamples are for folders of images; set these fields in \(path)")
+        """
+        --model, --epochs, --ignore-dicom-patients, --patients and --counterexamples are for folders of images; set \
+        these fields in \(path)
+        """)
     }
   }
 

@@ -6,6 +6,7 @@ extension NextStep {
   /// Returns the purpose of the step as a phrase, and its command.
   /// - Parameter folderCommand: the command that writes the study file; `nil` if the file is the user's.
   func text(for task: TaskAnalysis, in study: Study, folderCommand: String?) -> (purpose: String, command: String) {
+    let folderCommand = folderCommand.map(StudyPaths.literal)
     let run = "heatsweep run STUDY --output DIRECTORY"
     let runAgain = "heatsweep run STUDY --output NEW_DIRECTORY"
     let skipping = task.source.customDataset?.settings.skipsDamagedFiles == true ? " --skip-damaged" : ""
@@ -65,7 +66,8 @@ extension NextStep {
       let experiment = study.experimentsByBaseName.count > 1 ? " --experiment \(task.name.shellWord)" : ""
       return (
         "if this is good enough for your purpose, classify new images",
-        "heatsweep predict DIRECTORY IMAGES\(experiment)\(arm.map { " --arm \($0.shellWord)" } ?? "")"
+        "heatsweep predict DIRECTORY IMAGES"
+          + StudyPaths.literal(experiment + (arm.map { " --arm \($0.shellWord)" } ?? ""))
       )
     }
   }

@@ -14,7 +14,20 @@ package struct StudyPaths: Sendable {
   func filling(_ command: String) -> String {
     let other = directory.flatMap { $0.hasSuffix(".") ? nil : "\($0)-2" }
     let paths = ["DIRECTORY": directory, "NEW_DIRECTORY": other, "STUDY": studyFile].compactMapValues { $0?.shellWord }
-    return command.split(separator: " ", omittingEmptySubsequences: false).map { paths[String($0)] ?? String($0) }
-      .joined(separator: " ")
+    return Self.replacingWords(of: command) { paths[$0] }
+  }
+
+  /// Returns the user's shell words with quotation marks around those that are spelled like a placeholder.
+  package static func literal(_ words: String) -> String {
+    replacingWords(of: words) {
+      ["DIRECTORY", "NEW_DIRECTORY", "STUDY", "FOLDER", "IMAGES"].contains($0) ? "'\($0)'" : nil
+    }
+  }
+
+  /// Replaces whole words as a shell sees them, and so nothing in quotation marks.
+  private static func replacingWords(of command: String, by replacement: (String) -> String?) -> String {
+    command.replacing(/(?:'[^']*'|\\.|[^ '\\])+/.matchingSemantics(.unicodeScalar)) {
+      replacement(String($0.output)) ?? String($0.output)
+    }
   }
 }

@@ -48,6 +48,7 @@ package struct ExternalImages {
     _ dataset: ExternalDataset, preprocessing: Preprocessing, progress: (String) -> Void, warn: (String) -> Void
   ) throws {
     let list = try ImageList(dataset, for: preprocessing, warn: warn)
+    if let obstacle = list.obstacle { throw DatasetError(dataset.path, obstacle) }
     let new = try preprocessing.read(list, allowsMismatch: dataset.allowsMismatch, progress: progress)
     let images = new.images
     try new.unusableFiles.check(skipping: dataset.skipsDamagedFiles)
@@ -119,11 +120,12 @@ package struct ExternalImages {
 
   /// A patient with the same name is excluded even if the class differs, since a diagnosis can change.
   private mutating func excludePatients(in known: ImageHashes) {
+    let named = Set(known.indices(ofPatientsIn: images))
     exclude(
-      known.indices(ofPatientsIn: images),
+      Array(images.imagesByPatient.filter { !named.isDisjoint(with: $0) }.joined()),
       because: """
         training patients have the same names or DICOM IDs, and are taken for the same people; if they are not, give \
-        them others, or state the patients of this test set as `none`
+        them other names, or add --ignore-dicom-patients
         """)
   }
 

@@ -36,6 +36,7 @@ extension StudyDraft {
     let masks = dataset.maskFolder.map { [YAMLEntry.field("masks", path($0))] } ?? []
     fields += pseudoMasks?.fields(relativeTo: directory) ?? masks
     if let patients = dataset.patients.yamlValue { fields.append(.field("patients", patients)) }
+    if dataset.headerPatients == .ignored { fields.append(.field(HeaderPatients.field, .boolean(true))) }
     if let positive = dataset.positive {
       fields.append(.field("positive", .text(positive), comment: "the class to which the sensitivity refers"))
     } else if scan.classes.count == 2 {

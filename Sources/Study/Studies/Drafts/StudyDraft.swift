@@ -23,6 +23,7 @@ package struct StudyDraft: Sendable {
     package var counterexamples: String?
 
     package var patients: PatientRule
+    package var headerPatients = HeaderPatients.joined
 
     /// What each of some arms ignores, and whether one sees only the center. These are not part of the `command`, so
     /// that its study grows by them.
@@ -91,6 +92,7 @@ package struct StudyDraft: Sendable {
     let architecture = try options.architecture(relativeTo: directory)
     var settings = dataset
     settings.patients = options.patients
+    settings.headerPatients = options.headerPatients
     scan = try DatasetSurvey(settings)
     self.name = name ?? Self.name(of: folder)
     command = Self.command(for: folder, options, in: directory)
@@ -117,6 +119,7 @@ package struct StudyDraft: Sendable {
     if let epochs = options.epochs { words += ["--epochs", "\(epochs)"] }
     if let counterexamples = options.counterexamples { words += ["--counterexamples", counterexamples] }
     if options.patients != .unstated { words += ["--patients", options.patients.patterns.first?.text ?? "none"] }
+    if options.headerPatients == .ignored { words.append("--ignore-dicom-patients") }
     return words.map(\.shellWord).joined(separator: " ")
   }
 

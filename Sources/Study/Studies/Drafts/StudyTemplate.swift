@@ -37,6 +37,7 @@ package struct StudyTemplate {
     data.append(.comment("Describe the dataset here. These lines only show the form:"))
     data += examples.map(YAMLEntry.disabled)
     if let patients = options.patients.yamlValue { data.append(.field("patients", patients)) }
+    if options.headerPatients == .ignored { data.append(.field(HeaderPatients.field, .boolean(true))) }
     if let folder = options.counterexamples { data.append(.field("counterexamples", .text(folder))) }
     data.append(.field("split", ["folds": 5], comment: "a cross-validation; remove it if the dataset has splits"))
     data.append(.field("size", [side, side], comment: "rows and columns to which images are resized"))

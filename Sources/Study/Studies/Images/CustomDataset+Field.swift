@@ -22,6 +22,7 @@ extension CustomDataset {
     }
     if context.skipsDamagedFiles { settings.skipsDamagedFiles = true }
     let begun = context.storedStudy?.experiments.first { $0.baseName == experiment }?.source.customDataset
+    settings.keepPatients(of: begun?.settings)
     var asRead = settings
     if let begun, begun.settings.predatesVersion5 {
       settings.rules = nil

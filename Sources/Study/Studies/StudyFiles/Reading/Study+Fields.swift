@@ -76,6 +76,8 @@ extension Study {
     for item in items {
       var dataset = try ExternalDataset(item, directory: context?.directory)
       dataset.skipsDamagedFiles = context?.skipsDamagedFiles == true
+      let begun = context?.storedStudy?.external.dropFirst(external.count).first
+      if let begun, begun.headerPatients == nil, dataset.headerPatients == .joined { dataset.headerPatients = nil }
       // External results are stored under the location of the images, so a test set that is listed twice would
       // overwrite its own results.
       guard !external.contains(where: dataset.hasSameImages) else {
