@@ -91,7 +91,9 @@ import Testing
     ("Mass,Edema", ["1,0; n/a,0", "0,1; 0,0", "0,"]), ("Mass,Edema", ["x,", ",x", ","]),
   ])
   func `nothing is in doubt if the wanted labels are clear`(header: String, rows: [String]) throws {
-    try withTable(header, rows) { #expect(try counts("table: t.csv\nlabels: [Mass]", in: $0) == [20, 60]) }
+    try withTable(header, rows) { folder throws in
+      #expect(try counts("table: t.csv\nlabels: [Mass]", in: folder) == [20, 60])
+    }
   }
 
   @Test func `annotators of Label Studio may disagree`() throws {
@@ -147,7 +149,7 @@ import Testing
   }
 
   @Test func `word for an unknown class is a class only if it is listed`() throws {
-    try ImageFolder.withNoise((0..<30).map { "\(["ill", "well", "unsure"][$0 % 3])/\($0).png" }) { folder in
+    try ImageFolder.withNoise((0..<30).map { "\(["ill", "well", "unsure"][$0 % 3])/\($0).png" }) { folder throws in
       #expect(try folder.prepare("folder: .").misreadings.contains("`classes: [ill, well]`"))
       #expect(try folder.prepare("folder: .\nclasses: [ill, well, unsure]").misreadings == "")
     }

@@ -165,7 +165,7 @@ import Testing
       $0 < 12 ? "north/" : "south/"
     } id: {
       "id\($0 % 12 / 2)"
-    } check: { folder in
+    } check: { folder throws in
       #expect(try folder.prepare("images: '\(field)/{label}/*.dcm'").account.size == "24 images of \(count) patients")
     }
   }
