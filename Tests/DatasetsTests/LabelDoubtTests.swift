@@ -140,7 +140,7 @@ import Testing
       for number in 0..<30 {
         let object = "<filename>\(number).png</filename><object><name>Mass</name>\(box)</object>"
         try folder.write("<annotation>\(object)</annotation>", to: "all/VOC/\(number).xml")
-        try folder.write("0 0.5 0.5 0.5 0.5", to: "all/YOLO/\(number).txt")
+        try folder.write("0 0.5 0.5 0.5 0.5", to: "all/labels/\(number).txt")
       }
       let yaml = "images: images/*\nlabels: all\nannotations: all"
       #expect(try masses(yaml, in: folder).misreadings.contains("several formats"))

@@ -77,7 +77,7 @@ extension EndToEndTests {
 
       let notice = "Training images among these cannot be left out"
       #expect(try sandbox.succeed("test", "first.heatsweep", "renamed", "--patients", "none").errors.contains(notice))
-      #expect(try !sandbox.succeed("test", "first", "new", "--patients", "none").errors.contains(notice))
+      #expect(try !sandbox.succeed("test", "first", "new").errors.contains(notice))
       let start = "\(Self.layers)\nweights: first.safetensors"
       let second = try text(of: "run", "second", start: start, data: "folder: new, patients: none")
       #expect(second.contains("It is unknown whether the initial weights first.safetensors"), "\(second)")

@@ -120,7 +120,7 @@ extension EndToEndTests {
       try writeDarkAndBright(["wolf", "husky"])
       let output = try test().output
       #expect(output.hasPrefix("The model probably needs --classes wolf,husky: it then gets 100 %"), "\(output)")
-      #expect(output.contains(/test_accuracy +0\.000/) && output.contains("--region none --classes wolf,husky"))
+      #expect(output.contains(/test_accuracy +0\.000/) && output.contains("--patients none --classes wolf,husky"))
       #expect(try test("--classes", "husky,wolf").output.hasPrefix("The model is worse than guessing"))
     }
 
