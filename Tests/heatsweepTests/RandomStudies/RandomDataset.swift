@@ -135,6 +135,7 @@ struct RandomDataset {
 
   private mutating func drawTable(_ draw: inout Draw) {
     data["table"] = "data/columns.csv"
+    if seed.isMultiple(of: 3) { data["ignore_dicom_patients"] = "true" }
     masks = draw.one(of: [.none, .binary, .binary, .codes, .partial, .soft, .marker])
     draw.some(of: ["group": ["scanner"]], 0.6, into: &data)
     draw.some(of: ["not_shortcuts": ["[age]"]], 0.2, into: &data)
@@ -146,6 +147,7 @@ struct RandomDataset {
     guard seed.isMultiple(of: 2) else { return }
     data["label_separator"] = "';|'"
     data["label_aliases"] = "{rare: scarce}"
+    data["disputed_labels"] = "uncertain"
   }
 
   private mutating func drawArrays(_ draw: inout Draw) {
