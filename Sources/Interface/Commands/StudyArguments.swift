@@ -68,6 +68,8 @@ struct FolderOptions: ParsableArguments {
     transform: { try PatientRule($0) })
   var patients: PatientRule?
 
+  @OptionGroup var headers: HeaderPatientsOption
+
   @Option(
     help: .value(
       "list",
@@ -110,6 +112,7 @@ struct FolderOptions: ParsableArguments {
   var options: StudyDraft.Options {
     var options = StudyDraft.Options(
       model: model, epochs: epochs, counterexamples: counterexamples, patients: patients ?? .unstated)
+    options.headerPatients = headers.use
     options.ignored = [Ignored(paired)].compactMap(\.self)
     options.ignoresBorder = named.count > paired.count
     options.retiredArms = ignore.isEmpty ? nil : []
