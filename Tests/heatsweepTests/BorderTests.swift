@@ -91,6 +91,10 @@ extension EndToEndTests {
         try expectSingleLineError(try sandbox.start(command), texts)
         try sandbox.succeed(command + ["--arm", "center"])
       }
+      #expect(try sandbox.succeed("status", "output", "--json").output.contains("is worse than the baseline on"))
+      try sandbox.write("[{", to: "output/external.json")
+      try expectSingleLineError(
+        try sandbox.run("predict", "output", "new"), ["external.json: cannot be read", "--arm"])
     }
 
     @Test func `list of values is selected by the swap accuracy too`() throws {

@@ -365,15 +365,20 @@ extension EndToEndTests {
       try runStudy(scans, count: 24)
       // The same set elsewhere, most of it, and the labels of another reader.
       let others = GeneratedScans(classes: ["malignant", "benign"])
-      let sets = [("old", scans, 112), ("hospital", scans, 112), ("ward", scans, 110), ("reader", others, 112)]
+      let sets = [
+        ("old", scans, 112), ("hospital", scans, 112), ("copy", scans, 112), ("ward", scans, 110),
+        ("reader", others, 112),
+      ]
       for (name, scans, end) in sets {
         try scans.write(100..<end, to: url(name), hasMasks: false)
         try sandbox.succeed("test", "output", "\(name)/images.csv")
+        if name != "hospital" { try FileManager.default.removeItem(at: url(name)) }
       }
       let names = try StudyDirectory(sandbox.output).externalTests.map(\.name)
-      #expect(names == ["hospital", "ward", "reader"].map { "\($0)/images.csv" })
+      #expect(names == ["hospital", "copy", "ward", "reader"].map { "\($0)/images.csv" })
 
       // The test sets of a study file do not replace each other.
+      try scans.write(100..<112, to: url("old"), hasMasks: false)
       try sandbox.runStudy(
         data: "table: scans/images.csv", arms: "{name: plain}",
         settings: "\(Self.frozen)\nexternal: [hospital/images.csv, old/images.csv]", into: "both")

@@ -36,7 +36,8 @@ extension EndToEndTests {
     @Test func `test and predict take the patients from DICOM headers`() throws {
       try run()
       let test = try sandbox.succeed("test", "output", "later")
-      #expect(test.errors.contains("40 of 48 images do not count: patients of the study have the same"), "\(test.errors)")
+      #expect(
+        test.errors.contains("40 of 48 images do not count: patients of the study have the same"), "\(test.errors)")
       for patients in ["{patient}.dcm", "none"] {
         let renamed = try sandbox.succeed("test", "output", "later", "--patients", patients)
         #expect(renamed.errors.contains("40 of 48 images do not count"), "\(renamed.errors)")

@@ -75,7 +75,7 @@ struct FolderOptions: ParsableArguments {
       "list",
       """
       Add an arm that ignores these shortcuts: numbers of the report's concepts, 'framing' or 'border', such as 1,3. \
-      It replaces the arms of earlier lists in 'predict' and 'export', as 'none' does.
+      Name an earlier list to return to its arm, or 'none' to use none of these arms.
       """))
   var ignore: [String] = []
 

@@ -7,7 +7,8 @@ extension ExperimentAnalysis {
   /// Returns the arms from which the model may be chosen.
   ///
   /// If the user has named shortcuts, these are the arms that ignore some, whatever they cost, unless the reference
-  /// resists those better. Any other arm must make up for its `cost` where a shortcut misleads.
+  /// resists those better, and an arm of the center that is shown to resist them. Otherwise, an arm must make up for
+  /// its `cost` where a shortcut misleads.
   func candidates(margin: Double) -> [ArmAnalysis] {
     let active = arms.filter { arm in
       !settings.isRetired(arm.settings) && !arm.included.isEmpty
@@ -22,7 +23,12 @@ extension ExperimentAnalysis {
       let all = verdicts(on: arm, by: settings.metricsOfIgnored(in: arms))
       return all.contains(.better) || !all.contains(.worse)
     }
-    guard ignoring.isEmpty else { return ignoring }
+    guard ignoring.isEmpty else {
+      return ignoring
+        + active.filter {
+          $0.settings.seesOnlyCenter && verdicts(on: $0, by: settings.metricsOfIgnored(in: arms)).contains(.better)
+        }
+    }
     let gains = worstCaseMetrics + (settings.evaluation.metric == .score ? [] : [selectionMetric])
     return active.filter {
       $0.settings.ignored == nil && (cost(of: $0) == nil || verdicts(on: $0, by: gains).contains(.better))

@@ -98,7 +98,7 @@ package enum NextStep: Encodable, Sendable, Equatable {
     }
     guard experiment.source.customDataset != nil else { return .useOwnImages }
     guard task.testSet.name != nil, task.testSet.chance != nil else { return .testExternally }
-    return .predict(arm: task.objections.first?.outcome?.winner.name)
+    return .predict(arm: task.betterArm ?? (task.objections.isEmpty ? nil : experiment.chosenArm.name))
   }
 }
 

@@ -19,6 +19,7 @@ extension StudyDirectory {
     var externalTests: [ExternalTest] = []
     var datasets: [DatasetRecord] = []
     var datasetsError: (any Error)?
+    var areExternalTestsUnknown = false
     var warnings: [Warning] = []
   }
 
@@ -70,6 +71,13 @@ extension StudyDirectory {
   func choices(of experiments: [String]) throws -> [ModelChoice] {
     let inputs = readAnalysisInputs()
     if let error = inputs.datasetsError { throw error }
+    guard !inputs.areExternalTestsUnknown || study.experiments.allSatisfy({ $0.arms.count == 1 }) else {
+      throw HeatsweepError(
+        """
+        \(OutputEntry.externalTests.url(in: url).path): cannot be read, and may show that the default arm is worse; \
+        run `heatsweep test` again, or add --arm
+        """)
+    }
     let summary = currentSummary ?? StoredSummary(makeReport(from: inputs, examples: ModelExamples()))
     if let objection = summary.objections.first(where: { $0.experiments.contains(where: experiments.contains) }) {
       throw HeatsweepError(
@@ -125,6 +133,7 @@ extension StudyDirectory {
     do {
       inputs.externalTests = try readExternalTests()
     } catch {
+      inputs.areExternalTestsUnknown = true
       inputs.warnings.append(
         Warning(
           .unreadable,

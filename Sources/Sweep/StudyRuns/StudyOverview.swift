@@ -9,7 +9,7 @@ import Terminal
 /// What `heatsweep status` shows: the progress of a study, its conclusions, its report and its dashboard.
 package struct StudyOverview: WatchedStatus {
   private enum CodingKeys: CodingKey {
-    case choices, verdict, report, dashboard
+    case choices, objections, verdict, report, dashboard
   }
 
   package let status: StudyStatus
@@ -68,6 +68,7 @@ package struct StudyOverview: WatchedStatus {
     try status.encode(to: encoder)
     var container = encoder.container(keyedBy: CodingKeys.self)
     try container.encode(summary?.contents.choices ?? [], forKey: .choices)
+    try container.encode(summary?.contents.objections ?? [], forKey: .objections)
     try container.encodeIfPresent(status.hasVerdict ? summary?.contents.firstScreen.text : nil, forKey: .verdict)
     try container.encodeIfPresent(summary?.reportFile?.path, forKey: .report)
     try container.encodeIfPresent(link?.stdoutURL, forKey: .dashboard)

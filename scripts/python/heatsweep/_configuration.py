@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 from ._export import export
 from ._prediction import Images, predict
 from ._predictor import Predictor
-from ._program import PathLike
+from ._program import HeatsweepError, PathLike
 
 if TYPE_CHECKING:
     import pandas
@@ -39,23 +39,32 @@ class Configuration:
     trials: list[str]
     directory: pathlib.Path = dataclasses.field(repr=False)
     _predictor: Predictor = dataclasses.field(default_factory=Predictor, repr=False, compare=False)
+    _objection: str | None = dataclasses.field(default=None, repr=False, compare=False)
 
     @classmethod
-    def chosen_by(cls, choice: dict[str, Any], directory: pathlib.Path, predictor: Predictor) -> Configuration:
+    def chosen_by(
+        cls, choice: dict[str, Any], objections: list[dict[str, Any]], directory: pathlib.Path, predictor: Predictor
+    ) -> Configuration:
         """The model of an item of `choices` in the status of a study."""
+        objection = next((item["text"] for item in objections if choice["experiment"] in item["experiments"]), None)
         names = ["experiment", "label", "arm", "reason", "settings", "metric", "value", "loss", "trials"]
         fields: dict[str, Any] = {name: choice.get(name) for name in names}
-        return cls(directory=directory, _predictor=predictor, **fields)
+        return cls(directory=directory, _predictor=predictor, _objection=objection, **fields)
 
     @property
     def options(self) -> list[str]:
         """The options with which `heatsweep export` and `predict` use these models, even after the study has grown."""
         return [word for trial in self.trials for word in ("--trial", trial)]
 
+    def _selection(self) -> dict[str, Any]:
+        if self._objection:
+            raise HeatsweepError(f"{self._objection}; choose a model with `arm` in Study.predict or Study.export")
+        return {"trial": self.trials}
+
     def predict(self, images: Images, heatmaps: bool = False, **options: Any) -> pandas.DataFrame:
         """Does what `Study.predict` does, with this model."""
-        return predict(self._predictor, self.directory, images, heatmaps, {**options, "trial": self.trials})
+        return predict(self._predictor, self.directory, images, heatmaps, {**options, **self._selection()})
 
     def export(self, path: PathLike, **options: Any) -> pathlib.Path:
         """Writes the model to a .onnx, .heatsweep or .safetensors file, and returns its path."""
-        return export(self.directory, path, {**options, "trial": self.trials})
+        return export(self.directory, path, {**options, **self._selection()})

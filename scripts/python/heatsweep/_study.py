@@ -96,8 +96,11 @@ class Study:
     @property
     def best_by_experiment(self) -> dict[str, Configuration]:
         """The chosen model of each experiment that has a model. Those of different experiments are not comparable."""
-        choices = status(self.directory)["choices"]
-        return {item["experiment"]: Configuration.chosen_by(item, self.directory, self._predictor) for item in choices}
+        state = status(self.directory)
+        return {
+            item["experiment"]: Configuration.chosen_by(item, state["objections"], self.directory, self._predictor)
+            for item in state["choices"]
+        }
 
     @property
     def summary(self) -> dict[str, Any]:

@@ -113,7 +113,11 @@ package struct ModelExport {
     for (export, file) in zip(exports, files) {
       try export.writeModel(as: format, to: file)
     }
-    try writeHashes(of: exports, in: files, as: format, beside: folder)
+    if access(folder.path + "/..", W_OK) == 0 {
+      try writeHashes(of: exports, in: files, as: format, beside: folder)
+    } else {
+      for file in files { try writeHashes(of: exports, in: [file], as: format, beside: file) }
+    }
     return folder
   }
 

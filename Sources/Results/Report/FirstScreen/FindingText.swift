@@ -7,8 +7,8 @@ import TrialResults
 /// The sentences that describe a `Finding`. These methods only format findings; they make no decisions.
 extension TaskAnalysis {
   /// Returns the sentences for the leading finding. If a further finding is that an arm is better than its reference,
-  /// or compares an arm that ignores what the user has named, a sentence about that follows, and so do the cost of the chosen
-  /// arm and the lack of tests.
+  /// or compares an arm that ignores what the user has named, a sentence about that follows, and so do the cost of
+  /// the chosen arm and the lack of tests.
   func sentences(about conclusion: Conclusion) -> [String] {
     let leading = conclusion.findings[0]
     let remedies = conclusion.findings.dropFirst().filter {
@@ -20,15 +20,11 @@ extension TaskAnalysis {
     }
     let all = ([leading] + remedies).flatMap { sentences(about: $0, advising: conclusion.advisedArm) }
     if case .incomplete = leading { return all }
-    let cost = statedCost.map {
-      claim("on unedited images, \($0.arm.quotedName) is worse, with \($0.loss).", about: $0.experiment)
+    let images = testSet.name == nil ? "unedited images" : "the study’s own images"
+    let cost = experiments.compactMap { $0.cost(of: $0.chosenArm) }.min { $0.gain < $1.gain }.map {
+      claim("on \(images), \($0.arm.quotedName) is worse, with \($0.loss).", about: $0.experiment)
     }
     return all + [cost, conclusion.missingTests.isEmpty ? nil : "Some tests have not run."].compactMap(\.self)
-  }
-
-  /// The largest cost of a chosen arm, unless the first screen is about an external test set.
-  var statedCost: ArmComparison? {
-    testSet.name == nil ? experiments.compactMap { $0.cost(of: $0.chosenArm) }.min { $0.gain < $1.gain } : nil
   }
 
   /// Returns a sentence that states the finding, followed by sentences with its evidence unless the result table shows

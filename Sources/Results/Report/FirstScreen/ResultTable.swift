@@ -176,16 +176,15 @@ extension TaskAnalysis {
       usual.settings.ignored == nil, let cost = experiment.cost(of: usual)
     {
       return """
-        \(start): on unedited images, \(usual.quotedName) is worse, with \(cost.loss), and it is not shown to be better \
-        where a shortcut misleads.
+        \(start): on unedited images, \(usual.quotedName) is worse, with \(cost.loss), and it is not shown to be \
+        better where a shortcut misleads.
         """
     }
     if !hasLabels, choice.reason == .default, experiment.chosenArm.settings.ignored != nil, armNames.count > 1 {
       return "\(start): it ignores what you have named."
     }
     if !hasLabels, choice.reason == .default, let retired = experiment.settings.retiredArms {
-      return
-        "\(start): it is the default, and \(retired.map(\.inQuotes).shortList(maxCount: 3)) \(retired.count > 1 ? "are" : "is") retired."
+      return "\(start): it is the default without \(retired.map(\.inQuotes).shortList(maxCount: 3)) (retired)."
     }
     guard let favorite = experiment.challenges.first?.reference else { return "\(start)." }
     let metric = (testSet.name == nil ? "" : "internal ") + experiment.selectionMetric.phrase(in: source)

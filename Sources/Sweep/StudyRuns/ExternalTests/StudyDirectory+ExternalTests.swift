@@ -55,8 +55,11 @@ extension StudyDirectory {
         try DurableFile.rename(testsFile.path, to: backup)
         warn("\(testsFile.path): the file is damaged, and is kept as \(backup); repeat the tests on other test sets")
       }
-      others.removeAll { isMoved($0, to: test) }
       var test = test
+      for earlier in others where isMoved(earlier, to: test) {
+        test.keepOtherModels(of: earlier)
+        others.removeAll { $0.name == earlier.name }
+      }
       test.name = Self.name(of: test, among: others)
       if let earlier = others.first(where: { $0.name == test.name }) { test.keepOtherModels(of: earlier) }
       // Nothing could remove a test whose images were all excluded, and later models would repeat it.
@@ -66,9 +69,10 @@ extension StudyDirectory {
     }
   }
 
-  /// Returns whether a test set is an earlier one at another location, which would otherwise count twice.
+  /// Returns whether a test set is an earlier one that has moved here, and would otherwise count twice.
   private func isMoved(_ earlier: ExternalTest, to test: ExternalTest) -> Bool {
-    !study.external.contains(where: earlier.dataset.hasSameImages) && !earlier.dataset.hasSameImages(as: test.dataset)
+    !study.external.contains(where: earlier.dataset.hasSameImages)
+      && !FileManager.default.fileExists(atPath: earlier.dataset.path)
       && earlier.predictions.allSatisfy { test.predictions[$0.key]?.labeledImages == $0.value.labeledImages }
   }
 

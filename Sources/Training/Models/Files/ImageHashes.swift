@@ -70,8 +70,8 @@ package struct ImageHashes: Sendable, Hashable {
   package var testWarning: String? {
     guard isIncomplete else { return nil }
     return """
-      Training images among these cannot be left out without the .\(PrivateHashes.fileExtension) file of the model or of \
-      its initial weights.
+      Training images among these cannot be left out without the .\(PrivateHashes.fileExtension) file of the model \
+      or of its initial weights.
       """
   }
 

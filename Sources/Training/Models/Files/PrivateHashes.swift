@@ -27,13 +27,13 @@ package struct PrivateHashes: Codable {
   /// - Parameter digest: returns the SHA-256 of that file.
   /// - Throws: `HeatsweepError` if they are damaged.
   package static func read(for model: URL, digest: () throws -> String?) throws -> ImageHashes? {
-    let places = [model, model.resolvingSymlinksInPath()].flatMap { [$0, $0.absoluteURL.deletingLastPathComponent()] }
-    for file in places.map(file(beside:)) where FileManager.default.isReadableFile(atPath: file.path) {
-      guard PathKind(of: file.path) == .file,
-        let stored = try JSONDecoder().decodeIfPresent(Self.self, at: file, fix: "export the model again"),
-        try digest().map(stored.models.contains) == true
-      else { continue }
-      return stored.hashes
+    let own = [model, model.resolvingSymlinksInPath()]
+    let places = (own + own.map { $0.absoluteURL.deletingLastPathComponent() }).map(file(beside:))
+    for (index, file) in places.enumerated() where PathKind(of: file.path) == .file && access(file.path, R_OK) == 0 {
+      let result = Result { try JSONDecoder().decodeIfPresent(Self.self, at: file, fix: "export the model again") }
+      // The file beside a folder may be another program's.
+      guard let stored = try index < own.count ? result.get() : try? result.get() else { continue }
+      if try digest().map(stored.models.contains) == true { return stored.hashes }
     }
     return nil
   }

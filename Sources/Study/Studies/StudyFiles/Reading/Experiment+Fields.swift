@@ -67,8 +67,8 @@ extension Experiment {
     Setting(
       "retired_arms",
       """
-      A list of arms that stay in the tables, but are never [chosen](statistics.md#the-choice-of-the-model). Their \
-      `ignore` no longer names a shortcut.
+      A list of arms, other than the reference, that stay in the tables but are never \
+      [chosen](statistics.md#the-choice-of-the-model). Their `ignore` no longer names a shortcut.
       """
     ) {
       $0.retiredArms = try $1.items(expected: "names of arms").map { try $0.text(expected: "an arm") { _ in true } }
@@ -128,7 +128,10 @@ extension Experiment {
         "no arm of `\(name)` searches; give a setting a range or a `{choice: [...]}`, or use `trials_per_arm`")
     }
     for item in try fields["retired_arms"]?.items(expected: "names of arms") ?? [] {
-      _ = try item.choice(among: arms.flatMap { [$0.name, $0.baseName] }.filter { !$0.isEmpty }.uniqued())
+      let name = try item.choice(among: arms.flatMap { [$0.name, $0.baseName] }.filter { !$0.isEmpty }.uniqued())
+      if [arms[0].name, arms[0].baseName].contains(name) {
+        throw item.error("the first arm cannot be retired; remove it")
+      }
     }
     usedPrecision = precision?.format ?? .int16
     if runsSwapTest, evaluation.metric == .score { evaluation.validatesSwaps = true }
