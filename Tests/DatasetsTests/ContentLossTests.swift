@@ -29,7 +29,7 @@ import Testing
   @Test func `intensities that become one shade are a caveat`() throws {
     #expect(try warnings { $2 } == [])
     #expect(try hasCaveat("nearly one shade", warnings("intensities: {range: [0, 255]}") { $2 }))
-    #expect(try hasCaveat("nearly one shade", warnings { (480..<544).contains($1) ? -9999 : $2 }))
+    #expect(try hasCaveat("nearly one shade", warnings { (480..<640).contains($1) ? -9999 : $2 }))
     #expect(try warnings("intensities: {range: [0, 1]}") { (480..<544).contains($1) ? -9999 : $2 } == [])
   }
 
@@ -41,10 +41,5 @@ import Testing
     let all = try warnings("size: [32, 32]\nmax_resolution: \(side)") { $2 }
     let found = all.filter { $0.text.hasPrefix("20 images are reduced to \(side) pixels") }
     #expect(found.map(\.canOverturnConclusion) == [side == 8])
-  }
-
-  @Test func `difference between classes that scaling removes is named`() throws {
-    let found = try warnings { Float(30 + 5 * $0) + $2 }.map(\.text)
-    #expect(found.contains { $0.contains("31 in most files of a, but 36") && $0.contains("[30.0, 36.0]") }, "\(found)")
   }
 }

@@ -73,7 +73,7 @@ import Testing
   }
 
   @Test func `volume is named if single images were scaled by their own values`() throws {
-    try withModel(trainedOn: [Self.floats { 10 * $0 - 1400 }], "npy") { model in
+    try withModel(trainedOn: [1, 10, 100].map { gain in Self.floats { gain * ($0 - 140) } }, "npy") { model in
       let volume = SmallVolume(extents: [32, 32, 1], values: Self.gray.map { 10 * Int16($0) - 1400 })
       let remarks = try model.read(volume.file, "nii").remarks.lines
       #expect(remarks.contains { $0.contains("is scaled as a whole volume") })
@@ -83,7 +83,7 @@ import Testing
   @Test func `single images and padding are named if volumes were scaled by their own values`() throws {
     // Hounsfield units from -1000 to 250.
     var volume = SmallVolume(extents: [32, 32, 1], values: Self.gray.map { 10 * Int16($0) - 1400 })
-    try withModel(trainedOn: [volume.file], "nii") { model in
+    try withModel(trainedOn: [volume.file], "nii", "intensities: {percentiles: [1, 99]}") { model in
       #expect(try model.read(volume.file, "nii").remarks == [])
       let single = try model.read(Self.floats { 10 * $0 - 1400 }, "npy")
       #expect(single.images.count == 1 && single.remarks.lines.map { $0.contains("is a single image") } == [true])
@@ -114,11 +114,11 @@ import Testing
     }
   }
 
-  @Test func `8 bits are scaled by their percentiles if the training files were`() throws {
-    try withModel(trainedOn: [Self.deep(times: 16)], "pgm") { model in
+  @Test func `8 bits are scaled by their own values if the training files were`() throws {
+    try withModel(trainedOn: [4, 16, 64].map { Self.deep(times: $0) }, "pgm") { model in
       let new = try #require(try model.read(Self.png(Self.gray), "png").slices.first)
       let twin = try #require(try model.read(Self.deep(times: 16), "pgm").slices.first)
-      #expect(zip(new, twin).allSatisfy { abs(Int($0) - Int($1)) <= 1 } && new.max() == 255)
+      #expect(zip(new, twin).allSatisfy { abs(Int($0) - Int($1)) <= 1 } && new != Self.gray)
     }
   }
 

@@ -44,7 +44,7 @@ import Testing
     let scans = [3, 10, 30, 100].map { Self.scan(rows: 64, columns: 64, scale: $0) }
     try withModel(trainedOn: scans, "npy", "irrelevant_boxes: [24, 24, 36, 36]") { model in
       let peaks = try scans.map { try model.read($0, "npy").images.pixels(of: 0, channels: 1).max() ?? 0 }
-      #expect(peaks.allSatisfy { $0 > 0.9 }, "\(peaks)")
+      #expect(peaks.allSatisfy { $0 > 0.5 }, "\(peaks)")
     }
   }
 

@@ -153,4 +153,20 @@ import Testing
       expectViews(try model.read(list).images)
     }
   }
+
+  @Test func `array with too many values is refused by its header`() throws {
+    try inTemporaryDirectory { url in
+      let folder = try ImageFolder(url, (0..<6).map { "scans/\($0 % 2)/\($0).png" })
+      let preprocessing = try ModelOfFiles("folder: scans", in: folder).preprocessing
+      let header = NumPyWriter.npy(shape: [17_000, 17_000], type: "|u1", Data())
+      try folder.write(header, to: "large.npy")
+      let large = url.appending(path: "large.npy")
+      try #require(truncate(large.path, header.count + 17_000 * 17_000) == 0)
+      let errors = [
+        message { _ = try preprocessing.images(files: [large], masks: []) },
+        message { _ = try preprocessing.images(files: [url.appending(path: "scans/0/0.png")], masks: [large]) },
+      ]
+      #expect(errors.allSatisfy { $0?.contains("found the shape (17000, 17000); reduce it") == true }, "\(errors)")
+    }
+  }
 }

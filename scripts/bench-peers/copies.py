@@ -31,8 +31,10 @@ EDITS: dict[str, Callable[[Image.Image], Image.Image]] = {
     "halved": lambda image: image.reduce(2),
     "flipped": ImageOps.mirror,
     "cropped": lambda image: ImageOps.crop(image, min(image.size) // 30),
+    "zoomed": lambda image: ImageOps.crop(ImageOps.mirror(image).rotate(20, Image.BICUBIC), min(image.size) // 8),
+    "shifted": lambda image: image.rotate(-10, Image.BICUBIC, translate=(image.width // 10, image.height // 10)),
 }
-PLANTED_COUNT = 200
+PLANTED_COUNT = 50 * len(EDITS)
 MIN_MATCHES = 15
 
 

@@ -174,6 +174,9 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
   /// Whether the settings belong to a study or model from before version 5, which keeps its images in their splits.
   package var predatesVersion5: Bool { rules == nil }
 
+  /// Whether the settings belong to a study or model from before version 6, which keeps its scaling and its copies.
+  package var predatesVersion6: Bool { rules?.edition == nil }
+
   /// Returns the index of the class that `positive` names or, without that field, the default.
   package func positiveClass(among names: [String]) throws -> Int {
     guard let positive else { return ClassName.positiveClass(among: names) ?? ImageFormat.defaultPositiveClass }

@@ -249,7 +249,7 @@ extension DatasetSettingsParser {
       """
       `full` (the range of the file's type), `{percentiles: [0.5, 99.5]}` of the center of each image or volume, or \
       `{range: [low, high]}`. The default is `full` for 8-bit values, the [window](datasets.md#dicom) of a DICOM file, \
-      and otherwise those percentiles or, with masks or `attention`, [one range](regions.md#what-the-region-hides).
+      and otherwise a [range from a sample of the files](regions.md#what-the-region-hides).
       """),
     FieldDefinition("color", "`gray` or `rgb`; by default that of the images."),
     FieldDefinition(

@@ -11,6 +11,10 @@ package enum IntensityScaling: Codable, Sendable, Equatable {
   /// Fixed intensities, the same for all images.
   case range(low: Double, high: Double)
 
+  /// A range in the unit of each image or volume, in which the `Bulk` of its center has its base at 0 and its level
+  /// at 1. Study files cannot state it.
+  case relativeRange(low: Double, high: Double)
+
   package static let usualPercentiles = percentiles(low: 0.5, high: 99.5)
 
   private static let allowedPercentiles = 0.0...100
@@ -43,7 +47,8 @@ package enum IntensityScaling: Codable, Sendable, Equatable {
     switch self {
     case .full: true
     case .percentiles(let low, let high): [low, high].allSatisfy(Self.allowedPercentiles.contains) && low < high
-    case .range(let low, let high): [low, high].allSatisfy(Self.allowedIntensities.contains) && low < high
+    case .range(let low, let high), .relativeRange(let low, let high):
+      [low, high].allSatisfy(Self.allowedIntensities.contains) && low < high
     }
   }
 }

@@ -15,7 +15,15 @@ package struct PreparationRules: Codable, Sendable, Equatable {
     case nowhere
   }
 
+  /// The release since which datasets are surveyed, and searched for copies, in a certain way.
+  package enum Edition: Int, Codable, Sendable {
+    case version6 = 6
+  }
+
   package var region: Region
+
+  /// `nil` in studies and models of version 5.
+  package var edition: Edition? = .version6
 
   /// The values of most files; `nil` until a dataset is read. It is passed on, so that new files are scaled alike.
   package var usualValues: UsualValues?
@@ -58,7 +66,8 @@ package struct UsualValues: Codable, Sendable, Equatable {
   /// The type of most files.
   package let bitDepth: BitDepth
 
-  /// The range by which all measurements are scaled; `nil` to scale each file by its percentiles.
+  /// The range by which all measurements are scaled; `nil` for the percentiles of each file, if there were none to
+  /// derive it from, and in version 5.
   package let commonScaling: IntensityScaling?
 
   /// Whether most files have black bars, whatever their class. These are cut off. Other bars may be a shortcut, which

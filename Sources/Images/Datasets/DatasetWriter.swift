@@ -40,7 +40,7 @@ struct DatasetWriter {
     self.seed = RandomGenerator.derive(seed, "dataset")
     guard settings.rules != nil else { return }
     if manifest.entries.hasMasks || settings.maskValues.marksIrrelevantRegion { self.settings.rules?.region = .objects }
-    let usualValues = UsualValues(surveying: manifest.entries, self.settings)
+    let usualValues = settings.rules?.usualValues ?? UsualValues(surveying: manifest.entries, self.settings)
     self.settings.rules?.usualValues = usualValues
   }
 

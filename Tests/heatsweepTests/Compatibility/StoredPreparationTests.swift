@@ -3,12 +3,14 @@ import TestKit
 import Testing
 
 extension EndToEndTests {
-  /// Models of 4.0 keep the preparation of their images. The archive has a study of that version, whose experiments
-  /// have large JPEG files, 16-bit files with a mark, and scans between black bars, with its exports and predictions.
+  /// Earlier models keep the preparation of their images. Each archive has a study, with its exports and predictions.
+  /// That of 4.0 has large JPEG files, 16-bit files with a mark, and scans between black bars. That of 5.0 has zoomed
+  /// copies, 16-bit files, and plots whose margins were taken for bars.
   @Suite struct StoredPreparationTests {
-    @Test func `stored models predict what they did, also after their study has grown`() throws {
+    @Test(arguments: ["4.0", "5.0"])
+    func `stored models predict what they did, also after their study has grown`(version: String) throws {
       let sandbox = try StudySandbox()
-      try sandbox.unpack(repositoryRoot.appending(path: "Tests/heatsweepTests/Golden/preparation-4.0.tar.gz"))
+      try sandbox.unpack(repositoryRoot.appending(path: "Tests/heatsweepTests/Golden/preparation-\(version).tar.gz"))
 
       func differences(_ experiment: String, _ model: String...) throws -> Double {
         try sandbox.succeed(["predict"] + model + [experiment, "--output", "predicted.csv"])

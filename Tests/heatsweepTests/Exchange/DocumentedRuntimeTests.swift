@@ -56,7 +56,8 @@ extension EndToEndTests {
               numpy.savez(f"{path}.dcm", image=numpy.float32(values)[..., None],
                           window=numpy.float32([2999, 0] if is_inverted else [0, 2999]) + 10 * number)
               return f"{number}.dcm,{number}-mask.png"
-          image = Image.fromarray(numpy.uint16(16 * pixels) if kind.startswith("deep") else numpy.uint8(pixels))
+          gain = 16 * 4 ** (number % 3) if kind == "deep-padded" else 16
+          image = Image.fromarray(numpy.uint16(gain * pixels) if kind.startswith("deep") else numpy.uint8(pixels))
           (image.convert("RGB") if kind == "tinted" else image).save(f"{path}.png")
           return f"{number}{view}.png,{number}{view}-mask.png"
 

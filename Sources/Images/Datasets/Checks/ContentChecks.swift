@@ -61,41 +61,4 @@ extension DatasetChecks {
         details: "If that hides something, save the images without an alpha channel.")
     }
   }
-
-  /// Warns if the classes differ in their absolute intensities, as in thermal images, but scaling each file by its own
-  /// percentiles hides the difference. Also warns if files that share a range seem to have different units, as in MRI.
-  func checkScaling() {
-    guard settings.intensities == nil else { return }
-    let scaled = samples.uniqued { ObjectIdentifier($0.file) }.filter { sample in
-      sample.file.stack.bitDepth != .uint8 && sample.file.stack.displayWindows(settings) == nil
-    }
-    if case .range(let low, let high)? = settings.rules?.usualValues?.commonScaling {
-      let darkCount = scaled.count { Double($0.file.centerPeak) < low + (high - low) / 4 }
-      return warn(
-        isSerious: areMany(darkCount), darkCount, "file is", "files are",
-        "dark, since all files are scaled from \((low...high).text), so that the background cannot change the objects.",
-        details: "If their units differ, as in MRI, set `intensities: {percentiles: [0.5, 99.5]}`.")
-    }
-    let classes = Dictionary(grouping: scaled, by: \.classIndex).sorted { $0.key < $1.key }
-      .filter { $0.value.count >= PropertyTest.minPatients }
-      .map { index, members in
-        let peaks = members.map { Double($0.file.centerPeak) }.sorted()
-        return (name: summary.classes[index], peaks: peaks[peaks.count / 10]...peaks[peaks.count * 9 / 10])
-      }
-    guard let dark = classes.min(by: { $0.peaks.upperBound < $1.peaks.upperBound }),
-      let bright = classes.max(by: { $0.peaks.lowerBound < $1.peaks.lowerBound }),
-      dark.peaks.upperBound < bright.peaks.lowerBound
-    else { return }
-    warn(
-      isSerious: true,
-      """
-      Each file is scaled by its own percentiles, which hides a difference in brightness: the center's maximum is \
-      \(dark.peaks.text) in most files of \(dark.name), but \(bright.peaks.text) in most files of \(bright.name).
-      """,
-      details:
-        """
-        If models should see this difference, set `intensities: {range: [\(images.minIntensity), \
-        \(images.maxIntensity)]}`.
-        """)
-  }
 }

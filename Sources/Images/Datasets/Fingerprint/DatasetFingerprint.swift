@@ -44,7 +44,7 @@ package struct DatasetFingerprint: Codable, Sendable, Equatable {
   let masks: MaskProfile?
 
   /// The rules by which the files were prepared, with what was derived from them.
-  let rules: PreparationRules?
+  package let rules: PreparationRules?
 
   init(_ images: StoredImages, _ settings: DatasetSettings) {
     rules = settings.rules

@@ -13,7 +13,7 @@ struct IntensityProfile: Codable, Sendable, Equatable {
     /// The window that a DICOM file states.
     case window
 
-    /// The percentiles or the extremes of each file, so that its unit does not matter.
+    /// Statistics of each file, so that its unit does not matter.
     case relative
   }
 
@@ -125,8 +125,8 @@ struct IntensityProfile: Codable, Sendable, Equatable {
     return [FileRemark(.window, "\(text), and the training files do not state a window")]
   }
 
-  /// Returns the remarks for a file that is scaled by its own percentiles or extremes. The gray level of a tissue then
-  /// depends on what else the file contains.
+  /// Returns the remarks for a file that is scaled by its own values. The gray level of a tissue then depends on
+  /// what else the file contains.
   private func doubtsAboutOwnScale(of file: SourceFile) -> [FileRemark] {
     var remarks: [FileRemark] = []
     if areVolumes, !file.stack.isVolume {

@@ -6,6 +6,9 @@ package struct UsualFiles {
   /// See `FileConversion`.
   package static let clearColorFraction = FileConversion.clearColorFraction
 
+  /// See `Bulk`.
+  package static let bulkMargin = Bulk.margin
+
   package let bitDepth: BitDepth
 
   /// Whether values are rounded to the levels of an 8-bit image, whatever their type.

@@ -18,27 +18,22 @@ extension UsualValues {
     /// The fractions of the rows and of the columns that lie within black bars.
     let scan: [Double]
 
-    /// The usual percentiles of the center, and whether it holds the 256 levels up to 255, and up to 1.
-    var center = (low: 0.0, high: 0.0)
+    /// The values of measurements, and whether their center holds the 256 levels up to 255, and up to 1.
+    var center: CenterValues?
     var holdsBytes = false
     var holdsFractions = false
-
-    /// The distance from the lowest values of the center to its upper quartile, which no small mark changes.
-    var contrast = 0.0
 
     init(_ stack: PixelStack, classes: [String], _ settings: DatasetSettings) {
       self.classes = classes
       bitDepth = stack.storedDepth
-      let part = settings.rules?.centerBox == nil ? PixelRectangle(stack.size) : stack.scan(settings)
+      let part = settings.rules?.centerBox == nil ? PixelRectangle(stack.size) : stack.scanWithinBlackBars(settings)
       scan = [
         Double(part.rows.count) / Double(stack.size.rows), Double(part.columns.count) / Double(stack.size.columns),
       ]
       let hasWindow = settings.intensities == nil && stack.displayWindows(settings) != nil
       scale = hasWindow ? (stack.isCT ? .ctWindows : .windows) : bitDepth == .uint8 ? .bytes : .measurements
       guard scale == .measurements, settings.intensities == nil else { return }
-      center = stack.centerBounds()
-      let bulk = stack.centerBounds(.percentiles(low: 0.5, high: 75))
-      contrast = bulk.high - bulk.low
+      center = CenterValues(stack, in: part)
       holdsBytes = stack.holdsBytes(white: 255)
       holdsFractions = stack.holdsBytes(white: 1)
     }
@@ -68,11 +63,12 @@ extension UsualValues {
     // Dark scans hold bytes by chance, so nearly all files have to. Zeros and ones pass both tests, and 1 is white.
     if 10 * usual.count(where: \.holdsBytes) >= 9 * usual.count { scale = .bytes }
     if 10 * usual.count(where: \.holdsFractions) >= 9 * usual.count { scale = .fractions }
-    let sharesRange = settings.rules?.region == .objects && settings.intensities == nil
+    let centers = Dictionary(grouping: files) { $0.classes.first ?? "" }.values.map { $0.compactMap(\.center) }
+    // Files of 8 bits among measurements are exports, in another unit.
+    let hasExports = 20 * files.count { $0.scale == .bytes } > files.count
     self.init(
       scale: scale, bitDepth: Self.mostFrequent(usual.map(\.bitDepth)) ?? .unknown,
-      commonScaling: sharesRange ? Self.range(of: files.filter { $0.scale == .measurements }) : nil,
-      hasBars: hasBars)
+      commonScaling: CenterValues.scaling(of: centers, mayShareUnit: !hasExports), hasBars: hasBars)
   }
 
   /// Reads some files, each of which may be several slices. Damaged ones are reported later, when all are read.
@@ -109,22 +105,6 @@ extension UsualValues {
     Value.allCases.filter(values.contains).max { first, second in
       values.count { $0 == first } < values.count { $0 == second }
     }
-  }
-
-  /// Returns a range that holds the centers of most files. It is rounded coarsely, so that no single file decides it.
-  /// Returns `nil` if the files have no common unit, as in MRI, so that one range would leave many of them black.
-  private static func range(of files: [File]) -> IntensityScaling? {
-    func differs(_ measure: (File) -> Double) -> Bool {
-      let sorted = files.map(measure).sorted()
-      return sorted[files.count - 1 - files.count / 10] > 3 * sorted[files.count / 10]
-    }
-
-    // A gain changes both. A bright marker changes only the peak, and a dark background only the contrast.
-    guard !files.isEmpty, !(differs(\.contrast) && differs { $0.center.high - $0.center.low }) else { return nil }
-    let low = files.map(\.center.low).sorted(by: <)[files.count / 10]
-    let high = files.map(\.center.high).sorted(by: >)[files.count / 10]
-    let step = high > low ? (high - low).binade / 4 : 1
-    return .range(low: (low / step).rounded(.down) * step, high: ((high / step).rounded(.down) + 1) * step)
   }
 }
 

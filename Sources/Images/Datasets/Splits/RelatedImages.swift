@@ -33,14 +33,16 @@ struct RelatedImages {
   private(set) var warnings: [DatasetWarning] = []
 
   init(_ samples: [Sample], settings: DatasetSettings, pixels: StoredPixels) {
-    let finder = SimilarImageFinder(
-      pixels: pixels, samples: samples, acceptsUnspecificDetails: settings.predatesVersion5)
+    let finder = SimilarImageFinder(pixels: pixels, samples: samples, settings: settings)
     let rotatedPairs = finder.rotatedPairs()
     let (byDetails, byPixels) = finder.pairs()
+    let augmentedPairs = settings.predatesVersion6 ? [] : finder.augmentedPairs()
     // The edges of a common padding can make whole images similar, while their centers still tell them apart.
-    let similarPairs = [byDetails + rotatedPairs, rotatedPairs, settings.predatesVersion5 ? [] : byPixels]
-      .flatMap { Self.distinctive($0, samples, settings) }.sorted { $0 < $1 }
-    var originals = pixels.originals(of: samples)
+    let similarPairs = [
+      byDetails + rotatedPairs, rotatedPairs, augmentedPairs, settings.predatesVersion5 ? [] : byPixels,
+    ]
+    .flatMap { Self.distinctive($0, samples, settings) }.sorted { $0 < $1 }
+    var originals = pixels.originals(of: samples, settings)
     // The outer slices of unrelated volumes are often blank.
     for (index, sample) in samples.enumerated() where originals[index] != nil && sample.file.stack.isVolume {
       if pixels.isBlank(sample) { originals[index] = nil }

@@ -92,7 +92,10 @@ package struct FileBytes: Sendable {
       // On Linux, Foundation considers no file safe to map: `mappedIfSafe` would read all of it.
       self.init(try Data(contentsOf: URL(fileURLWithPath: path), options: .alwaysMapped), file: path)
     } catch {
-      throw failure("cannot be read: \(error.localizedDescription)")
+      let isLarge = status.st_size > Limits.inflatedBytes
+      let reason =
+        isLarge ? "its \(status.st_size) bytes do not fit into memory; reduce it" : error.localizedDescription
+      throw failure("cannot be read: \(reason)")
     }
     guard !data.isEmpty else { throw failure("the file is empty") }
   }

@@ -1,4 +1,5 @@
 import Foundation
+import Processes
 
 /// A NumPy array: a `.npy` file or an entry of a `.npz` file. Elements are read from the file on demand.
 ///
@@ -36,6 +37,15 @@ package struct NumPyArray: ImageFileFormat {
     }
     let size = header.count / entryCount
     return try decode(index * size..<(index + 1) * size)
+  }
+
+  /// Returns all numbers of an image in C order, rounded to `Float`.
+  package func imageValues() throws(ImageFileError) -> [Float] {
+    guard header.count <= Limits.elements else {
+      throw bytes.unsupported(
+        "expected \(InputLimit.imageValues.expectation), found the shape \(Self.description(of: shape)); reduce it")
+    }
+    return try decode(0..<header.count)
   }
 
   /// Returns all numbers in C order, at most 2^28. Integers beyond 2^53 are rounded.

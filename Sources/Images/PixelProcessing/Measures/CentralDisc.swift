@@ -9,20 +9,18 @@ struct CentralDisc {
     var mirrors = false
   }
 
-  private let gray: [Float]
-  private let size: PixelSize
+  private let image: GrayImage
 
   /// The radius in columns and in rows, which differ if the image was stretched.
   private let radii: (x: Float, y: Float)
 
   /// - Parameters:
-  ///   - gray: the image, resized to at least 2 x 2 pixels.
+  ///   - image: at least 2 x 2 pixels.
   ///   - scale: the size of the disc relative to the largest one.
-  init(gray: [Float], size: PixelSize, of sample: Sample, scale: Float) {
-    self.gray = gray
-    self.size = size
-    let ratio = Float(sample.file.stack.fullSize.aspectRatio)
-    radii = (scale * Float(size.columns) / 2 / max(ratio, 1), scale * Float(size.rows) / 2 * min(ratio, 1))
+  init(_ image: GrayImage, scale: Float) {
+    self.image = image
+    let ratio = Float(image.aspectRatio)
+    radii = (scale * image.counts.x / 2 / max(ratio, 1), scale * image.counts.y / 2 * min(ratio, 1))
   }
 
   /// The difference from the color of the padding, in 256 gray levels, that the ringing of JPEG rarely exceeds.
@@ -31,6 +29,7 @@ struct CentralDisc {
   /// The radius of the largest disc within the padding, which has the color of the first pixel; `nil` if there is none.
   /// Programs pad images to make them square, or to keep their corners in a rotation.
   var radiusWithoutPadding: Float? {
+    let (gray, size) = (image.pixels, image.size)
     var outline: [(x: Float, y: Float)] = []
     var reachesEdge = false
     for row in 0..<size.rows {
@@ -55,19 +54,7 @@ struct CentralDisc {
   }
 
   /// The interpolated brightness at a position relative to the center.
-  subscript(x: Float, y: Float) -> Float {
-    func tap(_ offset: Float, count: Int) -> (first: Int, weight: Float) {
-      let position = min(max(offset + Float(count - 1) / 2, 0), Float(count) - 1.001)
-      return (Int(position), position - Float(Int(position)))
-    }
-
-    let column = tap(x * radii.x, count: size.columns)
-    let row = tap(y * radii.y, count: size.rows)
-    let start = row.first * size.columns + column.first
-    let upper = gray[start] * (1 - column.weight) + gray[start + 1] * column.weight
-    let lower = gray[start + size.columns] * (1 - column.weight) + gray[start + size.columns + 1] * column.weight
-    return upper * (1 - row.weight) + lower * row.weight
-  }
+  subscript(x: Float, y: Float) -> Float { image[SIMD2(x * radii.x, y * radii.y) + (image.counts - 1) / 2] }
 
   /// Returns the largest square in the disc.
   func square(_ rotation: Rotation = Rotation()) -> Thumbnail {

@@ -53,6 +53,20 @@ struct DetailMatch {
     return textured >= 12
   }
 
+  /// Whether no part differs much more than the best ones, as after compression or resizing. Different plots share
+  /// their grid and their axes, which are most of their details, and differ only along the curves.
+  var isUniform: Bool {
+    let energies = parts.map { top, left, _ in
+      zip(Self.part(of: first, top, left), Self.part(of: second, top, left)).reduce(SIMD2<Float>.zero) {
+        $0 + SIMD2(($1.0 - $1.1) * ($1.0 - $1.1), $1.0 * $1.0 + $1.1 * $1.1)
+      }
+    }
+    // Faint parts are mostly noise.
+    let floor = energies.map(\.y).reduce(0, +) / Float(parts.count) * 0.25
+    let errors = energies.map { $0.x / ($0.y + floor) }.sorted()
+    return errors[errors.count - 1] < min(0.02 + 8 * errors[errors.count / 4], 0.1)
+  }
+
   private static func part(of details: [Float], _ top: Int, _ left: Int) -> [Float] {
     details.cropped(rows: top..<top + partSide, columns: left..<left + partSide, width: side)
   }

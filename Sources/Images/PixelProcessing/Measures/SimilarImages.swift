@@ -4,21 +4,19 @@ import Parallelism
 import Processes
 
 /// Finds the images of a dataset that show the same. Candidates by coarse descriptors are compared by a `CopyTest`.
-/// Each image is also looked for flipped or rotated by right angles, and rotated around its center by any other angle.
+/// Each image is also looked for flipped or rotated by right angles, rotated around its center, and by its landmarks.
 package struct SimilarImageFinder: Sendable {
-  private let pixels: StoredPixels
   private let samples: [Sample]
   private let test: CopyTest
 
   /// Whether details that correlate suffice, even if they are no `DetailMatch.isSpecific`.
   private let acceptsUnspecificDetails: Bool
 
-  package init(pixels: StoredPixels, samples: [Sample], acceptsUnspecificDetails: Bool) {
-    self.pixels = pixels
+  package init(pixels: StoredPixels, samples: [Sample], settings: DatasetSettings) {
     self.samples = samples
-    self.acceptsUnspecificDetails = acceptsUnspecificDetails
-    test = CopyTest(count: samples.count, size: pixels.size) {
-      Thumbnail(gray: pixels.gray(of: samples[$0]), size: pixels.size)
+    acceptsUnspecificDetails = settings.predatesVersion5
+    test = CopyTest(count: samples.count, size: pixels.size, knowsDrawings: !settings.predatesVersion6) {
+      GrayImage(samples[$0], in: pixels)
     }
   }
 
@@ -37,7 +35,10 @@ package struct SimilarImageFinder: Sendable {
         let limit =
           reorientation.movesPixels
           ? CopyTest.minContradictingCorrelation : minCorrelation(samples[index], samples[other])
-        return thumbnail.map { haveSameDetails($0.reoriented(reorientation), test.thumbnail(of: other), limit) } == true
+        guard let thumbnail else { return false }
+        return test.haveSameDetails(
+          (index, thumbnail.reoriented(reorientation)), (other, test.thumbnail(of: other)), minCorrelation: limit,
+          acceptsUnspecific: acceptsUnspecificDetails)
       }
       let equal = candidates.filter { test.isNearlyEqual(index, $0.reorientation, to: $0.other) }
       func pair(with other: Int) -> (Int, Int) { (min(index, other), max(index, other)) }
@@ -46,9 +47,12 @@ package struct SimilarImageFinder: Sendable {
     return (found.flatMap(\.0), found.flatMap(\.1))
   }
 
-  private func haveSameDetails(_ first: Thumbnail, _ second: Thumbnail, _ minCorrelation: Float) -> Bool {
-    guard let match = first.details(alignedWith: second), match.correlation >= minCorrelation else { return false }
-    return acceptsUnspecificDetails || match.isSpecific
+  /// Returns the pairs that overlap widely after a shift, a rotation, a reflection or a zoom.
+  package func augmentedPairs() -> [(Int, Int)] {
+    let files = samples.map { ObjectIdentifier($0.file) }
+    // Each copy looks among the earlier images, which connects any number of them. Slices of one volume stay together.
+    let originals = test.originalsOfAugmentedImages { $1 < $0 && files[$0] != files[$1] }
+    return originals.enumerated().flatMap { copy, originals in originals.map { ($0, copy) } }
   }
 
   /// Returns the pairs whose central parts are the same after a rotation. Their corners are lost or padded.
@@ -70,7 +74,8 @@ package struct SimilarImageFinder: Sendable {
         guard let rotation = center.spectrum.rotation(to: other.spectrum) else { return nil }
         let rotated = disc(of: center.image, scale: center.scale).square(rotation)
         let square = disc(of: other.image, scale: other.scale).square()
-        return haveSameDetails(rotated, square, CopyTest.minContradictingCorrelation)
+        return test.haveSameDetails(
+          (center.image, rotated), (other.image, square), acceptsUnspecific: acceptsUnspecificDetails)
           ? (other.image, center.image) : nil
       }
     }
@@ -88,15 +93,16 @@ package struct SimilarImageFinder: Sendable {
   private func centers(of index: Int) -> [Center] {
     let thumbnail = test.thumbnail(of: index)
     let size = PixelSize(rows: Thumbnail.side, columns: Thumbnail.side)
+    let small = GrayImage(
+      pixels: thumbnail.pixels, size: size, aspectRatio: samples[index].file.stack.fullSize.aspectRatio)
     let unpadded = thumbnail.hasEqualCorners ? disc(of: index, scale: 1).radiusWithoutPadding : nil
     return [1, unpadded].compactMap(\.self).map { scale in
-      let disc = CentralDisc(gray: thumbnail.pixels, size: size, of: samples[index], scale: scale)
-      return Center(image: index, scale: scale, spectrum: RingSpectrum(disc))
+      Center(image: index, scale: scale, spectrum: RingSpectrum(CentralDisc(small, scale: scale)))
     }
   }
 
   private func disc(of index: Int, scale: Float) -> CentralDisc {
-    CentralDisc(gray: pixels.gray(of: samples[index]), size: pixels.size, of: samples[index], scale: scale)
+    CentralDisc(test.image(index), scale: scale)
   }
 
   private func minCorrelation(_ first: Sample, _ second: Sample) -> Float {

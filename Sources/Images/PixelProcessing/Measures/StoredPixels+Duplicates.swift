@@ -48,7 +48,7 @@ extension StoredPixels {
   }
 
   /// Returns, for each sample, the index of the first sample that it duplicates; `nil` if there is none.
-  package func originals(of samples: [Sample]) -> [Int?] {
+  package func originals(of samples: [Sample], _ settings: DatasetSettings) -> [Int?] {
     var firstByDigest: [Int: Int] = [:]
     var originals: [Int?] = []
     for (index, sample) in samples.enumerated() {
@@ -59,14 +59,17 @@ extension StoredPixels {
           continue
         }
         let isReoriented = digest == sample.digests.last
-        if original == nil, areDuplicates(samples[first], sample, isReoriented: isReoriented) { original = first }
+        if original == nil, areDuplicates(samples[first], sample, isReoriented: isReoriented, settings) {
+          original = first
+        }
       }
       originals.append(original)
     }
     return originals
   }
 
-  private func areDuplicates(_ first: Sample, _ second: Sample, isReoriented: Bool) -> Bool {
+  private func areDuplicates(_ first: Sample, _ second: Sample, isReoriented: Bool, _ settings: DatasetSettings) -> Bool
+  {
     // Equal pixels are stored only once.
     guard first.pixelPosition != second.pixelPosition else { return true }
     let firstBytes = bytes(of: first)
@@ -77,6 +80,8 @@ extension StoredPixels {
       }
     }
     let differenceCount = zip(firstBytes, secondBytes).count { $0 != $1 }
+    // The few pixels of a curve are all that tells two plots apart.
     return Double(differenceCount) <= Self.maxDifference * Double(bytesPerImage)
+      && (settings.predatesVersion6 || !GrayImage(first, in: self).isDrawing)
   }
 }

@@ -12,12 +12,6 @@ struct Thumbnail: Sendable {
   private let mean: Float
   let deviation: Float
 
-  init(_ images: ImageDataset, _ index: Int) {
-    let format = images.format
-    let gray = Intensities.gray(images.bytes(of: index).map(Float.init), channels: format.channels)
-    self.init(gray: gray, size: PixelSize(rows: format.height, columns: format.width))
-  }
-
   init(gray: [Float], size: PixelSize) {
     let square = PixelSize(rows: Self.side, columns: Self.side)
     self.init(BilinearResize.resize(gray, from: size, channels: 1, to: square), side: Self.side)

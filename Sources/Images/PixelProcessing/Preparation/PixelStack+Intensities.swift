@@ -11,25 +11,29 @@ extension PixelStack {
     return slices.map { _ in .linear(black: low, white: high) }
   }
 
-  /// Returns the percentiles of a scaling, or else the extremes. Colors count with their darkest channel for the low
-  /// one, and their brightest for the high one, so that three equal channels give what one gives.
+  /// Returns the intensities of black and white by a scaling that depends on the pixels. Colors count with their
+  /// darkest channel for the low percentile, and their brightest for the high one, so that three equal channels give
+  /// what one gives.
   /// - Parameter part: the pixels to measure; `nil` for all values of the file, as before version 5.
   func bounds(_ scaling: IntensityScaling, in part: PixelRectangle?) -> (low: Double, high: Double) {
+    let measured = part.map(cropped) ?? self
+    if case .relativeRange(let low, let high) = scaling {
+      let bulk = Bulk(measured.values(picking: max))
+      return (bulk.base + low * bulk.unit, bulk.base + high * bulk.unit)
+    }
     let percents = if case .percentiles(let low, let high) = scaling { [low, high] } else { [0.0, 100] }
-    let values = part.map(cropped)?.slicesWithoutPadding ?? slicesWithoutPadding
-    guard part != nil, channels == 3 else {
-      let histogram = PercentileHistogram(values)
-      return (histogram.percentile(percents[0]), histogram.percentile(percents[1]))
-    }
+    let brightest = PercentileHistogram(part == nil ? slicesWithoutPadding : measured.values(picking: max))
+    let darkest = part == nil || channels == 1 ? brightest : PercentileHistogram(measured.values(picking: min))
+    return (darkest.percentile(percents[0]), brightest.percentile(percents[1]))
+  }
 
-    func histogram(of pick: (Float, Float) -> Float) -> PercentileHistogram {
-      PercentileHistogram(
-        values.map { rgb in stride(from: 0, to: rgb.count, by: 3).map { pick(rgb[$0], pick(rgb[$0 + 1], rgb[$0 + 2])) }
-        }
-      )
+  /// Returns one value for each pixel that is no padding.
+  /// - Parameter pick: chooses between two channels.
+  func values(picking pick: (Float, Float) -> Float) -> [[Float]] {
+    guard channels == 3 else { return slicesWithoutPadding }
+    return slices.map { rgb in
+      stride(from: 0, to: rgb.count, by: 3).map { pick(rgb[$0], pick(rgb[$0 + 1], rgb[$0 + 2])) }
     }
-
-    return (histogram(of: min).percentile(percents[0]), histogram(of: max).percentile(percents[1]))
   }
 
   /// Returns the stack with only a rectangle of each slice, to measure its values.
@@ -43,7 +47,25 @@ extension PixelStack {
 
   /// Returns the part of the slices that lies within their black bars. If the gray levels depend on the pixels, which
   /// are measured within that part, the bars have the value 0 or the lowest one.
-  package func scan(_ settings: DatasetSettings) -> PixelRectangle {
+  func scan(_ settings: DatasetSettings) -> PixelRectangle {
+    PixelRectangle(scanIn: litPixels(settings), width: size.columns)
+  }
+
+  /// Returns the `scan` if it is mostly lit, and its bars are mostly black. Otherwise, they are the margins beyond the
+  /// axes of a plot, and the result is the whole image.
+  package func scanWithinBlackBars(_ settings: DatasetSettings) -> PixelRectangle {
+    let isLit = litPixels(settings)
+    let part = PixelRectangle(scanIn: isLit, width: size.columns)
+    let inside = part.rows.flatMap {
+      isLit.dropFirst($0 * size.columns + part.columns.lowerBound).prefix(part.columns.count)
+    }
+    let counts = [inside, isLit].map { $0.count(where: \.self) }
+    let areBars = 2 * counts[0] > inside.count && 2 * (counts[1] - counts[0]) < isLit.count - inside.count
+    return areBars ? part : PixelRectangle(size)
+  }
+
+  /// Returns whether each pixel is brighter than black in any slice.
+  private func litPixels(_ settings: DatasetSettings) -> [Bool] {
     let windows = fixedWindows(settings)
     let lowest = windows == nil ? intensityBounds.lowest : 0
     var isLit: [Bool] = []
@@ -59,7 +81,7 @@ extension PixelStack {
       }
       isLit = index == 0 ? isBright : zip(isLit, isBright).map { $0 || $1 }
     }
-    return PixelRectangle(scanIn: isLit, width: size.columns)
+    return isLit
   }
 
   /// Returns the intensities that the DICOM file of a slice states as padding; `nil` for none.
@@ -75,25 +97,11 @@ extension PixelStack {
     return values.allSatisfy(\.isEmpty) ? slices : values
   }
 
-  var intensityBounds: (lowest: Float, highest: Float) { Self.bounds(of: slicesWithoutPadding.map { $0[...] }) }
-
-  /// The highest intensity in the standard center.
-  var centerPeak: Float {
-    guard slices.indices.allSatisfy({ padding(ofSlice: $0) == nil }) else { return center.intensityBounds.highest }
-    let part = CenterBox.standard.pixels(in: PixelRectangle(size))
-    let rows = slices.flatMap { slice in
-      part.rows.map { row in
-        slice.dropFirst((row * size.columns + part.columns.lowerBound) * channels).prefix(part.columns.count * channels)
-      }
-    }
-    return Self.bounds(of: rows).highest
-  }
-
-  private static func bounds(of runs: [ArraySlice<Float>]) -> (lowest: Float, highest: Float) {
+  var intensityBounds: (lowest: Float, highest: Float) {
     typealias Vector = SIMD16<Float>
     var lowest = Vector(repeating: .infinity)
     var highest = Vector(repeating: -.infinity)
-    for run in runs {
+    for run in slicesWithoutPadding {
       run.withUnsafeBytes { bytes in
         let vectorCount = run.count / Vector.scalarCount
         for index in 0..<vectorCount {

@@ -10,11 +10,11 @@ extension PixelStack {
   package var storedDepth: BitDepth { hasByteValues ? .uint8 : bitDepth }
 
   /// The values in the standard center.
-  var center: PixelStack { cropped(to: CenterBox.standard.pixels(in: PixelRectangle(size))) }
+  private var center: PixelStack { cropped(to: CenterBox.standard.pixels(in: PixelRectangle(size))) }
 
   /// The usual percentiles of the standard center, on which no mark in the border has an effect.
-  package func centerBounds(_ scaling: IntensityScaling = .usualPercentiles) -> (low: Double, high: Double) {
-    bounds(scaling, in: CenterBox.standard.pixels(in: PixelRectangle(size)))
+  private func centerBounds() -> (low: Double, high: Double) {
+    bounds(.usualPercentiles, in: CenterBox.standard.pixels(in: PixelRectangle(size)))
   }
 
   /// Returns whether the center has only the 256 levels of an 8-bit image, on a scale from 0 to `white`.

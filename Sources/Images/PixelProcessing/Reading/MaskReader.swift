@@ -116,7 +116,7 @@ extension PixelStack {
           .caused(by: .unsupportedMask)
       }
       let size = PixelSize(rows: array.shape[0], columns: array.shape[1])
-      let numbers = try withErrorLocation(location) { try StackReader.numbers(array) }
+      let numbers = try withErrorLocation(location) { try array.imageValues() }
       let values = try colors.values(of: [numbers], width: size.columns) { _ in location }[0]
       return [try fitted(values, size, location)]
     case .arrayEntry(let array, let index):

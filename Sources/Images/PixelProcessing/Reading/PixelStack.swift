@@ -152,7 +152,7 @@ package enum StackReader {
           found: array.shapeDescription
         ).caused(by: .unsupportedFile)
       }
-      var values = try withErrorLocation(location) { try numbers(array) }
+      var values = try withErrorLocation(location) { try array.imageValues() }
       var channels = shape.count == 3 ? shape[2] : 1
       if channels == 4 {
         values = try colors(ofOpaque: values, location)
@@ -270,11 +270,6 @@ package enum StackReader {
       VoxelGrid($0, sliceCount: slices.count, rows: size.rows, columns: size.columns)
     }
     return stack
-  }
-
-  /// All numbers of an array in C order.
-  static func numbers(_ array: NumPyArray) throws -> [Float] {
-    try (0..<array.shape[0]).flatMap { try array.numbers(at: $0) }
   }
 
   /// Reads an entry of a dataset, at a reduced size if the settings allow it.

@@ -13,9 +13,6 @@ package final class SourceFile: Sendable {
   package let minIntensity: Float
   package let maxIntensity: Float
 
-  /// The highest intensity in the standard center, which no mark in the border changes.
-  package let centerPeak: Float
-
   /// Whether the file has from 2 to `maxMaskValues` different values, as a mask does.
   package let hasFewValues: Bool
 
@@ -43,7 +40,6 @@ package final class SourceFile: Sendable {
     self.stack = emptyStack
     pixelBytes = stack.slices.reduce(0) { $0 + $1.count * MemoryLayout<Float>.size }
     (minIntensity, maxIntensity) = stack.intensityBounds
-    centerPeak = stack.centerPeak
     hasFewValues = minIntensity < maxIntensity && stack.hasAtMost(values: Self.maxMaskValues)
     whiteLevel = stack.whiteLevel
     colorFraction = stack.colorFraction(span: maxIntensity - minIntensity)

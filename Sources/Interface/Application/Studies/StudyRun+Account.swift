@@ -32,7 +32,8 @@ extension StudyRun {
   ) -> (lines: [String], omissions: [String]) {
     guard let dataset = experiments[0].source.customDataset,
       let images = try?
-        (file == nil ? dataset.load(from: datasets) : datasets.dataset(dataset.settings, seed: dataset.seed) { _ in })
+        (file == nil
+        ? dataset.load(from: datasets) : datasets.dataset(dataset.settingsAsRead, seed: dataset.seed) { _ in })
     else { return ([], []) }
     let rows = images.account.rows + columnRows(of: images) + experiments[0].choiceRows
     let table = TextTable(rows.map { ["  \($0.topic)", $0.text] }, textColumns: 2)

@@ -29,6 +29,10 @@ extension CustomDataset {
       asRead = settings
       // Its thresholds refer to the class that was guessed then.
       asRead.positive = settings.positive ?? begun.resolvedSettings.positive
+    } else if let begun, begun.settings.predatesVersion6 {
+      settings.rules?.edition = nil
+      asRead = settings
+      asRead.rules?.usualValues = begun.settingsAsRead.rules?.usualValues
     }
     let images = try context.datasets.dataset(asRead, seed: seed, progress: context.datasets.report)
     self.init(settings: settings, seed: seed, images: images)

@@ -80,9 +80,16 @@ package struct CustomDataset: Codable, Sendable, Equatable {
   /// The source of the regions.
   package var region: RegionSource { format.segments.isEmpty ? statedRegion ?? .center(.standard) : .masks }
 
+  /// The settings that give the same images again. Version 5 derived other usual values from the same files.
+  package var settingsAsRead: DatasetSettings {
+    var asRead = settings
+    if settings.predatesVersion6 { asRead.rules?.usualValues = fingerprint?.rules?.usualValues }
+    return asRead
+  }
+
   /// The settings with the positive class made explicit, so that loading the dataset again does not guess it anew.
   package var resolvedSettings: DatasetSettings {
-    var resolved = settings
+    var resolved = settingsAsRead
     if format.classes.count == 2 { resolved.positive = format.classes[format.positiveClass] }
     return resolved
   }

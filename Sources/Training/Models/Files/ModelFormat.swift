@@ -9,7 +9,7 @@ package enum ModelFormat {
   ///
   /// Raise it if an earlier program could not read a new file, or would predict something else with it. A change in how
   /// models are trained does not affect it.
-  package static let version = 302
+  package static let version = 303
 
   /// The key of the version in the metadata of a file.
   package static let key = "heatsweep_format_version"

@@ -86,14 +86,14 @@ struct ONNXPreprocessing {
     box = ONNXBox(edges: edges, imageSizes: imageSizes)
   }
 
-  /// Returns the levels from 0 to 1; `nil` if they depend on the percentiles or extremes of each file.
+  /// Returns the levels from 0 to 1; `nil` if they depend on the values of each file.
   private static func fixedLevels(of values: ONNXValue, _ files: UsualFiles) -> ONNXValue? {
     let graph = values.graph
     switch files.scaling {
     case .range(let low, let high):
       let levels = levels(of: values, black: low.value(in: graph), white: high.value(in: graph))
       return files.holdBytes && files.bitDepth != .uint8 ? (levels * 255 + 0.5)("Floor") / 255 : levels
-    case .full, .percentiles: return nil
+    case .full, .percentiles, .relativeRange: return nil
     case nil:
       let window = graph.input("window", .float, ["2"], "The values that the DICOM file shows as black and white")
       return levels(of: values, black: window("Gather", [0]), white: window("Gather", [1]))
@@ -105,17 +105,31 @@ struct ONNXPreprocessing {
     -> ONNXValue
   {
     let measured = center.map(values.cropped)
+    let brightest = measured?.reduced("Max", [1]) ?? values
 
-    func percentile(_ percent: Double, of values: ONNXValue) -> ONNXValue {
+    func quantile(_ fraction: ONNXValue, of values: ONNXValue) -> ONNXValue {
       let all = values("Reshape", [-1])
-      let position = (all.size(0) - 1) * (percent / 100)
+      let position = (all.size(0) - 1) * fraction
       let count = (position("Floor") + 2)("Min", all.size(0))
       return (all.smallest(count) * (position + 0.5).interpolation(over: count)).reduced("Sum", [0])
     }
 
+    func percentile(_ percent: Double, of values: ONNXValue) -> ONNXValue {
+      quantile((percent / 100).value(in: values.graph), of: values)
+    }
+
+    if case .relativeRange(let low, let high) = scaling {
+      // See `Bulk`.
+      let base = percentile(UsualFiles.bulkMargin, of: brightest)
+      let excess = (brightest - base)("Reshape", [-1])
+      let mean = excess("Relu")("Min", percentile(UsualFiles.bulkMargin, of: excess("Neg"))("Neg")).reduced("Mean", [0])
+      let fraction = excess("Greater", mean / 2).cast().reduced("Mean", [0])("Squeeze")
+      let unit = quantile(fraction / 2, of: excess("Neg"))("Neg")
+      return levels(of: values, black: base + unit * low, white: base + unit * high)
+    }
     let percents = if case .percentiles(let low, let high) = scaling { [low, high] } else { [0.0, 100] }
     let black = percentile(percents[0], of: measured?.reduced("Min", [1]) ?? values)
-    let white = percentile(100 - percents[1], of: (measured?.reduced("Max", [1]) ?? values)("Neg"))("Neg")
+    let white = percentile(100 - percents[1], of: brightest("Neg"))("Neg")
     return levels(of: values, black: black, white: white)
   }
 

@@ -23,7 +23,7 @@ extension Experiment {
       try whole.addArms(fields, context: context, usage: &usage)
       return [whole]
     }
-    let all = try context.datasets.dataset(dataset.settings, seed: seed, progress: context.datasets.report)
+    let all = try context.datasets.dataset(dataset.settingsAsRead, seed: seed, progress: context.datasets.report)
     let set = try LabelSet(
       labels, listing: dataset.settings.labelPolicy?.names ?? [], name: whole.name, among: all.labelSummaries,
       columns: all.summary.screening)

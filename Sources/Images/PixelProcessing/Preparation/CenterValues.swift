@@ -1,0 +1,81 @@
+import DatasetSources
+import Foundation
+import Images
+
+/// The values in the center of a file, from some of which the scaling of a dataset's measurements is derived.
+package struct CenterValues: Sendable {
+  /// The distance from the base of the `Bulk`, in its unit, beyond which a saturated area is clipped: burned-in text, or
+  /// a code for missing data, must not leave the rest without contrast.
+  private static let maxDistance = 8.0
+
+  // Files of one unit differ by at most this factor in their contrast, and by this multiple of it in their level.
+  private static let maxGain = 3.0
+  private static let maxOffset = 32.0
+
+  private let base: Double
+  private let unit: Double
+
+  /// The minimum, the usual percentiles, and the maximum.
+  private var values: [Double]
+
+  private var span: Double { values[2] - values[1] }
+
+  /// Fails for a blank center.
+  /// - Parameter scan: the part of the slices within their black bars.
+  package init?(_ stack: PixelStack, in scan: PixelRectangle) {
+    let part = CenterBox.standard.pixels(in: scan)
+    let center = stack.cropped(to: part)
+    let bulk = Bulk(center.values(picking: max))
+    guard bulk.unit > 0 else { return nil }
+    (base, unit) = (bulk.base, bulk.unit)
+    let extremes = center.intensityBounds
+    var (low, high) = stack.bounds(.usualPercentiles, in: part)
+    if low == Double(extremes.lowest) { low = max(low, base - Self.maxDistance * unit) }
+    if high == Double(extremes.highest) { high = min(high, base + Self.maxDistance * unit) }
+    // An object may be too small for the high percentile.
+    values = [Double(extremes.lowest), low, max(high, base + unit), Double(extremes.highest)]
+  }
+
+  /// Returns one range for all files if they have one unit, and otherwise a range in the unit of each; `nil` if there
+  /// are no files.
+  /// - Parameters:
+  ///   - classes: the files of each class. What differs only between classes is evidence, and no unit.
+  ///   - mayShareUnit: `false` if other files are known to have another unit.
+  package static func scaling(of classes: [[CenterValues]], mayShareUnit: Bool) -> IntensityScaling? {
+    var files = Array(classes.joined())
+    guard !files.isEmpty else { return nil }
+    let groups = classes.filter { $0.count > 2 } + [classes.filter { $0.count <= 2 }.flatMap(\.self)]
+
+    /// Returns how far a measure varies within the classes, without the most unusual twentieth at each end.
+    func spread(of measure: (CenterValues) -> Double) -> Double {
+      let deviations = groups.flatMap { group in
+        let sorted = group.map(measure).sorted()
+        return sorted.map { $0 - sorted[sorted.count / 2] }
+      }.sorted()
+      return deviations[files.count - 1 - files.count / 20] - deviations[files.count / 20]
+    }
+
+    // A gain changes both. A lesion changes only the span, and a background only the unit.
+    let haveGains = min(spread { log($0.unit) }, spread { log($0.span) }) > log(maxGain)
+    let haveOffsets = spread { $0.base + $0.unit } > maxOffset * files.map(\.unit).sorted()[files.count / 2]
+    let shareUnit = mayShareUnit && !haveGains && !haveOffsets
+    for (index, file) in files.enumerated() where !shareUnit {
+      files[index].values = file.values.map { ($0 - file.base) / file.unit }
+    }
+    let (low, high) = range(of: files)
+    return shareUnit ? .range(low: low, high: high) : .relativeRange(low: low, high: high)
+  }
+
+  /// Returns a range that holds the usual percentiles of nearly all files, with room for small things beyond them, such
+  /// as calcifications. It is rounded coarsely, so that it states no value of a single file.
+  private static func range(of files: [CenterValues]) -> (low: Double, high: Double) {
+    let sorted = (0..<4).map { index in files.map { $0.values[index] }.sorted() }
+    let (low, high) = (sorted[1][files.count / 20], sorted[2][files.count - 1 - files.count / 20])
+    let span = high - low
+    let black = max(sorted[0][0], low - span / 2)
+    // There is always some room above, since the sample may lack a rare lesion.
+    let white = min(max(sorted[3][files.count - 1], high + span / 4), high + span)
+    let step = span.binade / 16
+    return ((black / step).rounded(.down) * step, (white / step).rounded(.up) * step)
+  }
+}

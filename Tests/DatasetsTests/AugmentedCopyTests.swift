@@ -1,0 +1,87 @@
+import Datasets
+import Foundation
+import Images
+import TestKit
+import Testing
+
+/// Augmented copies are one case, and different plots on one grid are not.
+@Suite struct AugmentedCopyTests {
+  private static let side = 64
+
+  private func write(_ pixels: [Double], side: Int = side, to path: String, in folder: ImageFolder) throws {
+    let bytes = pixels.map { UInt8(min(max($0, 0), 255)) }
+    try folder.write(PNGWriter.encode(bytes, width: side, height: side, as: .gray), to: path)
+  }
+
+  /// Returns a view of a random texture. The shift is in pixels of the view.
+  private func view(of number: Int, angle: Double, zoom: Double, shift: Double, mirrors: Bool) -> [Double] {
+    let side = 400
+    let textures = [0, 1].map { waves(seed: UInt64(2 * number + $0), count: 12, maxFrequency: 0.14, side: side) }
+    return (0..<Self.side * Self.side).map { (pixel: Int) -> Double in
+      let x = 4 / zoom * (Double(pixel % Self.side) - 31.5 + shift)
+      let y = (mirrors ? -4 : 4) / zoom * (Double(pixel / Self.side) - 31.5)
+      let column = Int(x * cos(angle) - y * sin(angle) + 200)
+      let row = Int(x * sin(angle) + y * cos(angle) + 200)
+      // The waves of one texture all run in similar directions.
+      return 128 + 9 * (textures[0][row * side + column] + textures[1][row * side + side - 1 - column])
+    }
+  }
+
+  @Test(arguments: [(0.4, 1.3, 0, true), (0, 1.5, 10, false), (2, 1, -9, true)] as [(Double, Double, Double, Bool)])
+  func `augmented copies are one case, also among new images`(angle: Double, zoom: Double, shift: Double, mirrors: Bool)
+    throws
+  {
+    try inTemporaryDirectory { url in
+      let folder = try ImageFolder(url, [])
+      for number in 0..<10 {
+        let name = "\(["a", "b"][number % 2])/\(number)"
+        try write(view(of: number, angle: 0, zoom: 1, shift: 0, mirrors: false), to: "\(name).png", in: folder)
+        let copy = view(of: number, angle: angle, zoom: zoom, shift: shift, mirrors: mirrors)
+        try write(copy, to: "\(name)x.png", in: folder)
+      }
+      let prepared = try folder.prepare("folder: .")
+      #expect(prepared.summary.splits.reduce(0) { $0 + $1.patientCount } == 10)
+      #expect(prepared.dividedCount { String($0.prefix(3)) } == 0)
+      let all = prepared.sets.all
+      let originals = all.subset(all.names.indices.filter { all.names[$0].wholeMatch(of: /a.\d.png/) != nil })
+      let found = all.copies(of: originals).map { $0.map { originals.names[$0] } }
+      #expect(found == all.names.map { $0.hasPrefix("a") ? "\($0.prefix(3)).png" : nil })
+    }
+  }
+
+  /// Returns a plot of 128 x 128 pixels, with black axes, and a peak whose place and height depend on the number.
+  private func plot(_ number: Int, gridStep: Int, height: Double) -> [Double] {
+    let curve = (0..<128).map { (column: Int) -> Double in
+      let distance = Double(column - 24 - 16 * (number % 6)) / 3
+      return 90 - height * Double(1 + number / 6) * exp(-distance * distance)
+    }
+    return (0..<128 * 128).map { (pixel: Int) -> Double in
+      let (row, column) = pixel.quotientAndRemainder(dividingBy: 128)
+      guard (8...120).contains(row), (8...120).contains(column) else { return 255 }
+      if [8, 120].contains(row) || [8, 120].contains(column) { return 0 }
+      let (start, end) = (curve[column - 1], curve[column])
+      if (min(start, end) - 1...max(start, end) + 1).contains(Double(row)) { return 60 }
+      return row % gridStep == 0 || column % gridStep == 0 ? 170 : 255
+    }
+  }
+
+  /// The second grid leaves no plain ground. The third plots differ in less than 1 % of their pixels.
+  @Test(arguments: [(12, 18), (3, 18), (12, 6)] as [(Int, Double)])
+  func `different plots on one grid are no copies, and have no bars`(gridStep: Int, height: Double) throws {
+    try inTemporaryDirectory { url in
+      let folder = try ImageFolder(url, [])
+      for number in 0..<24 {
+        let path = "\(number < 18 ? "train" : "test")/\(["a", "b"][number % 2])/\(number).png"
+        try write(plot(number, gridStep: gridStep, height: height), side: 128, to: path, in: folder)
+      }
+      let noise = speckles(128 * 128).map { Double($0 % 5) - 2 }
+      try write(
+        zip(plot(0, gridStep: gridStep, height: height), noise).map(+), side: 128, to: "test/a/x.png", in: folder)
+      let prepared = try folder.prepare("folder: .")
+      #expect(prepared.summary.duplicates.map { [$0.first, $0.second] } == [["train/a/0.png", "test/a/x.png"]])
+      #expect(!prepared.hasWarning("has black bars"))
+      let all = prepared.sets.all
+      #expect(all.subset(0..<6).copies(of: all.subset(6..<all.count)).allSatisfy { $0 == nil })
+    }
+  }
+}
