@@ -6,10 +6,11 @@ import dataclasses
 import pathlib
 from typing import TYPE_CHECKING, Any
 
+from ._commands import Error
 from ._export import export
 from ._prediction import Images, predict
 from ._predictor import Predictor
-from ._program import HeatsweepError, PathLike
+from ._program import PathLike
 
 if TYPE_CHECKING:
     import pandas
@@ -58,7 +59,7 @@ class Configuration:
 
     def _selection(self) -> dict[str, Any]:
         if self._objection:
-            raise HeatsweepError(f"{self._objection}; choose a model with `arm` in Study.predict or Study.export")
+            raise Error(f"{self._objection}; choose a model with `arm` in Study.predict or Study.export", 1)
         return {"trial": self.trials}
 
     def predict(self, images: Images, heatmaps: bool = False, **options: Any) -> pandas.DataFrame:
