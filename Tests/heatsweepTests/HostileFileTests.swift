@@ -158,8 +158,7 @@ extension EndToEndTests {
     }
 
     private func fuzzExternalTest() throws {
-      var dataset = ExternalDataset(path: newFolder)
-      dataset.patients = .eachFile
+      let dataset = ExternalDataset(path: newFolder)
       let datasets = DatasetStore()
       var options = CoordinatorOptions(localWorkers: 0, workerCommand: [], build: "")
       var chunks: [[ChunkPredictions]] = []
@@ -189,7 +188,7 @@ extension EndToEndTests {
 
     /// These files may come with another person's directory. The report has a warning if it refuses one.
     private func fuzzStoredRecords() throws {
-      try sandbox.succeed("test", "output", newFolder, "--patients", "none")
+      try sandbox.succeed("test", "output", newFolder)
       for name in ["datasets.json", "external.json"] {
         let original = try Data(contentsOf: sandbox.file(name))
         var fuzzer = FieldFuzzer(name)
