@@ -36,6 +36,12 @@ import Testing
     Doubt(
       header: "label", rows: ["Mass", "none", "Nodule/Mass"], yaml: "table: t.csv\nlabels: all",
       line: "label_aliases: {\(YAMLText.scalar("Nodule/Mass")): \(YAMLText.scalar("Nodule/Mass"))}", counts: [20, 60]),
+    Doubt(header: "label", rows: ["Mass", "none", "Edema & Mass"], line: #"label_separator: "&""#, counts: [40, 60]),
+    Doubt(
+      header: "label", rows: ["Mass", "none", "Edema and Mass"], line: #"label_separator: " ""#, counts: [40, 60]),
+    Doubt(
+      header: "rad_id,\(boxes)", rows: ["A,Mass,2,2,9,9", "A,Edema,1,1,5,5", "A,Mass,2,2,9,9; B,Edema,1,1,5,5"],
+      line: uncertain, counts: [20, 40]),
     Doubt(header: "label", rows: ["Mass", "No Finding", ""], line: missing, counts: [20, 40]),
     Doubt(header: "Mass,Edema", rows: ["1,0", "0,1", ",1"], line: missing, counts: [20, 40]),
     Doubt(header: "Mass,No Finding", rows: ["1,", ",1", ","], line: missing, counts: [20, 20]),
@@ -81,6 +87,9 @@ import Testing
       var external = ExternalDataset(path: folder.url.appending(path: "t.csv").path)
       external.patients = .eachFile
       #expect(try ImageList(external, for: model.shared(byLabels: ["Mass"])).obstacle?.contains("test set") == true)
+      var settled = external
+      settled.labelRules = try LabelPolicy(rules: DocumentField(document: doubt.line, file: "", expected: ""))
+      #expect(try ImageList(settled, for: model.shared(byLabels: ["Mass"])).obstacle == nil)
       external.headerPatients = nil
       #expect(try ImageList(external, for: model.shared(byLabels: ["Mass"])).obstacle == nil, "a stored test goes on")
     }
@@ -93,6 +102,19 @@ import Testing
   func `nothing is in doubt if the wanted labels are clear`(header: String, rows: [String]) throws {
     try withTable(header, rows) { folder throws in
       #expect(try counts("table: t.csv\nlabels: [Mass]", in: folder) == [20, 60])
+    }
+  }
+
+  @Test func `label for normal images does not dispute itself`() throws {
+    try withTable(Self.boxes, ["Mass,2,2,9,9", "normal,2,2,9,9"]) { folder throws in
+      #expect(try counts("images: images/*\nannotations: t.csv\nlabels: [normal, Mass]", in: folder) == [30, 60])
+    }
+  }
+
+  @Test func `files of one name share no label unasked, also if the row has a patient`() throws {
+    try ImageFolder.withNoise((0..<40).map { "\($0 / 20)/\($0 % 20).png" }) { folder throws in
+      try folder.write("id,label,patient", (0..<20).map { "\($0),\(["ill", "well"][$0 % 2]),p\($0)" }, to: "t.csv")
+      #expect(try folder.prepare("images: '*/{id}.png'\ntable: t.csv").misreadings.contains("Files of one name"))
     }
   }
 

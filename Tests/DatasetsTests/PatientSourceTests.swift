@@ -103,6 +103,28 @@ import Testing
     }
   }
 
+  @Test func `headers that a study ignores state no patients of a test set`() throws {
+    try withHeaders {
+      "S\($0 % 2)"
+    } check: { folder in
+      let settings = try settings("folder: .\npatients: none\nignore_dicom_patients: true", in: folder.url)
+      let model = Preprocessing(settings, format: try settings.prepare(seed: 1).test.format)
+      #expect(
+        try ImageList(ExternalDataset(path: folder.url.path), for: model).obstacle?.contains("not stated") == true)
+    }
+  }
+
+  @Test func `ID that joins many stated patients is named, with the field that ignores it`() throws {
+    try ImageFolder.withNoise([]) { folder in
+      for number in 0..<48 {
+        let file = noisyDICOM(seed: number, patient: number < 12 ? "ANON" : "P\(number)")
+        try folder.write(file, to: "\(number % 2)/p\(number)_0.dcm")
+      }
+      let texts = try folder.prepare("folder: .\n" + Self.pattern).summary.warnings.map(\.text)
+      #expect(texts.contains { $0.contains(/join 12 patients into one.*ignore_dicom_patients/) }, "\(texts)")
+    }
+  }
+
   @Test func `DICOM headers are the source if nothing is stated, and their IDs are not shown`() throws {
     try withHeaders {
       "SECRET\($0 / 2)"

@@ -185,6 +185,10 @@ extension EndToEndTests {
         }
         #expect(!sandbox.exists("study.sqlite"))
       }
+      let settled = sandbox.text("s.yaml").replacing(
+        "external: photos", with: "external: {root: photos, patients: none}")
+      try sandbox.write(settled, to: "s.yaml")
+      try sandbox.succeed("check", "s.yaml", "--output", "checked")
     }
 
     @Test func `run stops until the patients are stated, and check only warns`() throws {

@@ -7,7 +7,7 @@ import Randomness
 
 /// Turns the files that a manifest lists into a stored dataset.
 struct DatasetWriter {
-  private static let headerAdvice = """
+  static let headerAdvice = """
     Images with one patient ID in their DICOM headers are one patient. If these IDs mean nothing, set \
     `\(HeaderPatients.field): true` in `data` or, for a folder, add --ignore-dicom-patients.
     """

@@ -20,6 +20,9 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
   /// nothing else states any, and despite an `ImageList.obstacle`.
   package var headerPatients: HeaderPatients? = .joined
 
+  /// What its labels mean, where that differs from the study: the field `label_rules`; `nil` if nothing does.
+  package var labelRules: LabelPolicy?
+
   /// Whether files are classified even if they cannot be converted to match the training files: the option
   /// `--allow-mismatch`.
   package var allowsMismatch = false
@@ -43,14 +46,20 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
     }
     let sources = ["images", "folder", "table"]
     let fields = try field.fields(
-      known: sources + ["masks", "patients", HeaderPatients.field, "allow_mismatch"]
+      known: sources + ["masks", "patients", HeaderPatients.field, "label_rules", "allow_mismatch"]
         + DatasetLayout.tableFields.names.filter { !LabelPolicy.fields.names.contains($0) })
-    guard sources.contains(where: { fields[$0] != nil }) else {
-      throw field.error("missing field `images`, `folder` or `table`")
+    let layoutFields = sources + DatasetLayout.tableFields.names.filter { $0 != "root" }
+    if let root = fields["root"], layoutFields.allSatisfy({ fields[$0] == nil }), fields["masks"]?.isPattern != true {
+      self.init(path: try root.path(directory, expected: "a folder of images", kind: nil))
+    } else {
+      guard sources.contains(where: { fields[$0] != nil }) else {
+        throw field.error("missing field `images`, `folder` or `table`")
+      }
+      let source = try DatasetSource(fields, directory: directory)
+      self.init(path: source.path)
+      if source.layout != .table(path) { layout = source.layout }
     }
-    let source = try DatasetSource(fields, directory: directory)
-    self.init(path: source.path)
-    if source.layout != .table(path) { layout = source.layout }
+    labelRules = try fields["label_rules"].map(LabelPolicy.init(rules:))
     patients = try fields["patients"].map(PatientRule.init) ?? .unstated
     headerPatients = try HeaderPatients(fields)
     allowsMismatch = try fields["allow_mismatch"]?.bool() ?? false
@@ -132,6 +141,7 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
     policy?.uncertain = .ignore
     // The study file confirms what a blank means in its own table only, so a test table must leave no doubt.
     if policy?.values[""] == .negative { policy?.values[""] = nil }
+    if let labelRules { policy?.adopt(labelRules) }
     if let policy { layout.labelRule = .several(policy) }
     var settings = DatasetSettings(source: .files(layout))
     if training.labelPolicy == nil {
@@ -156,7 +166,7 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
       }
       manifest.noteUnknownLabels(of: wanted.filter(manifest.labels.contains))
       // The table of another hospital may follow other conventions than the study's own.
-      for (cell, meaning) in policy.redefinedValues where layout.table != nil {
+      for (cell, meaning) in policy.redefinedValues where layout.table != nil && labelRules?.values[cell] == nil {
         let value = cell.isEmpty ? "a blank cell" : "the value \(quoted(cell))"
         manifest.notes.warn(
           "As in the study, \(value) is read as \(meaning.rawValue). If it means something else here, edit the table.")

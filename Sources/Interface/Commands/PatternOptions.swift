@@ -1,6 +1,7 @@
 import ArgumentParser
 import DatasetSources
 import Datasets
+import Documents
 
 /// The options that select the images of a folder, and find their classes, by their paths.
 struct PatternOptions: ParsableArguments {
@@ -17,6 +18,12 @@ struct PatternOptions: ParsableArguments {
   @OptionGroup var patients: PatientOption
   @OptionGroup var headers: HeaderPatientsOption
 
+  @Option(
+    help: .value(
+      "fields", "For several labels, fields of `data` that differ here, such as 'disputed_labels: uncertain'."),
+    transform: { try LabelPolicy(rules: DocumentField(document: $0, file: "--label-rules", expected: "fields")) })
+  var labelRules: LabelPolicy?
+
   func validate() throws {
     if images == nil, masks != nil { throw ValidationError("--masks needs --images") }
   }
@@ -27,6 +34,7 @@ struct PatternOptions: ParsableArguments {
     dataset.layout = images.map { DatasetLayout(root: path, images: [$0], masks: masks) }
     dataset.patients = patients.rule
     dataset.headerPatients = headers.use
+    dataset.labelRules = labelRules
     dataset.followsLinks = true
     return dataset
   }

@@ -6,8 +6,8 @@ struct AnnotationLabels {
   /// The categories of each entry; `nil` if the annotations do not list it.
   private var categories: [Set<String>?]
 
-  /// For each entry, the lists of categories that deny all others: that of each annotator, and an empty one if it is
-  /// listed as negative.
+  /// For each entry, the lists of categories that deny all others: that of each annotator, and one without findings if it
+  /// is listed as negative.
   private var answers: [[[String]]]
 
   /// The names of the annotated images and of the files that fit no entry, without their folders.
@@ -37,10 +37,10 @@ struct AnnotationLabels {
       // With one class per image, a tag or the line of a ruler would make most images ambiguous.
       let objects = annotated.objects.filter { $0.outline != nil || settings.labelPolicy != nil }
       let found = objects.map(\.category).filter { settings.classes?.contains($0) ?? !excluded.contains($0) }
-      let isNegative = objects.isEmpty || !objects.map(\.category).allSatisfy(MultiLabel.isFinding(label:))
+      let denials = objects.map(\.category).filter { !MultiLabel.isFinding(label: $0) }
       for index in image.entryIndices {
         categories[index] = (categories[index] ?? []).union(found)
-        answers[index] += annotated.answers + (isNegative ? [[]] : [])
+        answers[index] += annotated.answers + (objects.isEmpty || !denials.isEmpty ? [denials] : [])
       }
     }
     if let text = files.severalFormatsMessage { unlabeled.notes.append(ManifestNote(text, kind: .contradiction)) }

@@ -31,18 +31,25 @@ struct LabelList {
   private func doubt(aboutSeparatorsIn items: Set<String>, of cells: Set<String>) -> ManifestNote? {
     let named = policy.names + policy.aliases.keys
     let likely = Self.possibleSeparators(in: items, known: named)
-    let possible = likely + Self.punctuation
+    let used = policy.separators.filter { separator in cells.contains { $0.contains(separator) } }
+    // If no cell is known to be a list, a wanted label within a longer text may be an item of one.
+    let hasLists = !used.isEmpty || cells.contains { Self.items(ofPythonList: $0) != nil }
+    let marks = Self.punctuation + (policy.names.isEmpty ? "\n" : "\n&:")
+    let possible = likely + marks + (hasLists || policy.names.isEmpty ? "" : " ")
     let wanted = named + (policy.names.isEmpty ? items.filter(MultiLabel.isFinding(label:)) : [])
     let keys = Set(wanted.map(MultiLabel.spellingKey))
     let list = items.sorted().first { item in
-      let parts = Self.items(of: item, separators: possible)
-      guard parts != [item], !item.isEmpty, MultiLabel.label(spelled: item, among: named) == nil else { return false }
-      return parts.map(MultiLabel.spellingKey).contains(where: keys.contains)
+      // A label may have spaces of its own.
+      let parts = [possible, possible.filter { $0 != " " }].flatMap { Self.items(of: item, separators: $0) }
+      guard Set(parts) != [item], !item.isEmpty, MultiLabel.label(spelled: item, among: named) == nil else {
+        return false
+      }
+      return parts.filter { $0 != item }.map(MultiLabel.spellingKey).contains(where: keys.contains)
         || policy.names.isEmpty && item.contains(where: likely.contains)
     }
     guard let list else { return nil }
-    let used = policy.separators.filter { separator in cells.contains { $0.contains(separator) } }
-    let all = String(Array(used + likely + Self.punctuation.filter { list.contains($0) }).uniqued())
+    let found = likely + marks.filter { list.contains($0) }
+    let all = String(Array(used + (found.isEmpty ? " " : found)).uniqued()).replacing("\n", with: "\\n")
     let name = YAMLText.scalar(list).safeForLine
     let text: DatasetMessage = """
       \(quoted(list)) may list several labels. If so, set `label_separator: "\(all)"` in `data`. If it is one label, \

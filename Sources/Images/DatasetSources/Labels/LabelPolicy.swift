@@ -73,6 +73,23 @@ package struct LabelPolicy: Codable, Sendable, Equatable {
       names = try labels.itemOrItems(expected: "`all` or names of labels").map(Self.name)
       if let name = names.firstDuplicate(by: \.self) { throw labels.error("duplicate label \(quoted(name))") }
     }
+    try readRules(fields)
+  }
+
+  /// Reads a mapping with only the fields that say what the labels in a table mean.
+  package init(rules field: DocumentField) throws {
+    try readRules(field.fields(known: ["label_separator", "label_values", "label_aliases", "disputed_labels"]))
+  }
+
+  /// Takes over what other rules state.
+  package mutating func adopt(_ rules: LabelPolicy) {
+    if rules.separators != Self().separators { separators = rules.separators }
+    values.merge(rules.values) { $1 }
+    aliases.merge(rules.aliases) { $1 }
+    disputed = rules.disputed ?? disputed
+  }
+
+  private mutating func readRules(_ fields: DocumentFields) throws {
     if let field = fields["label_separator"] {
       separators = try field.text(expected: #"a punctuation mark or a space in quotation marks, such as ";""#) {
         !$0.isEmpty && !$0.contains { $0.isLetter || $0.isNumber }

@@ -53,14 +53,20 @@ extension ImageListing {
     if hasBoxes, let note = table?.boxFormatNote { manifest.notes.append(note) }
   }
 
-  /// Returns the labels that one row of an image has and another denies, as two readers may.
+  /// The usual names of a column that says whose opinion a row is. They only raise a doubt, and decide no label.
+  private static let readerColumns: Set = ["annotator", "rad_id", "radiologist", "rater", "reader", "reader_id"]
+
+  /// Returns the labels that one row or reader of an image has and another denies.
   private func disputedLabels(of record: ImageRecord, in rows: [CSVTable.Row]) -> [String] {
     guard rows.count > 1, let policy = layout.labelRule.policy else { return [] }
     let isFinding = labelColumns == nil ? MultiLabel.isFinding(label:) : MultiLabel.isFinding(column:)
-    let answers = rows.map { labels(of: record, in: [$0]) }
+    let column = table?.csv.columns.firstIndex { Self.readerColumns.contains($0.lowercased()) }
+    let byReader = column.map { column in Array(Dictionary(grouping: rows) { $0.cells[column] }.values) } ?? []
+    let answers = (byReader.count > 1 ? byReader : rows.map { [$0] }).map { labels(of: record, in: $0) }
     // A row per box or per finding has only that label, but a row without findings denies all.
     let areComplete =
-      table?.columns[FieldName.box] == nil && (labelColumns != nil || answers.contains { $0.present.count > 1 })
+      byReader.count > 1
+      || table?.columns[FieldName.box] == nil && (labelColumns != nil || answers.contains { $0.present.count > 1 })
     let complete = answers.filter { areComplete || !$0.present.contains(where: isFinding) }
     return answers.flatMap(\.present).uniqued().filter { label in
       (policy.names.isEmpty ? isFinding(label) : policy.names.contains(label))

@@ -139,8 +139,8 @@ struct TableJoin {
 
   /// Returns a note if rows apply to several files. IDs may repeat across folders, so that the matches may be wrong.
   private func notes(onSharedRowsOf records: [ImageRecord]) -> [ManifestNote] {
-    // If the patients are known, it is normal that a row describes all images of a patient.
-    guard records.contains(where: { $0.values[FieldName.patient] == nil }) else { return [] }
+    // If the paths have the patients, it is normal that a row describes all images of a patient.
+    guard !layout.pathFields.contains(FieldName.patient) else { return [] }
     let byLine = Dictionary(grouping: records.filter { !$0.rows.isEmpty }) { $0.rows[0].location }
     let shared = byLine.filter { $0.value.count > 1 }
     guard let sharing = shared.min(by: { $0.key < $1.key })?.value else { return [] }
@@ -157,6 +157,7 @@ struct TableJoin {
         files: namesakes.joined().map(\.file.name).sorted(),
         fix: "Make `images` more specific or, if they belong together, use `{patient}` or `{view}` in it")
     }
+    guard records.contains(where: { $0.values[FieldName.patient] == nil }) else { return [] }
     let names = sharing.prefix(2).map { quoted($0.file.name) }.list("and")
     let advice = "If they show one patient, call the placeholder `{patient}`; otherwise make `images` more specific."
     let start = "Rows of the table that apply to several files: \(shared.count)"

@@ -80,17 +80,23 @@ package struct ImageList {
     try findPatients(dataset.patients, dataset.headerPatients, preprocessing, location: dataset.path)
     guard dataset.headerPatients != nil else { return }
     let doubt = manifest.notes(ofKinds: .contradiction).first
-    obstacle = doubt.map { "\($0.text) For a test set, correct its files: it has no `data` of its own" }
-    guard doubt == nil, dataset.patients != .eachFile,
-      entries.exceedsTenth(ofClass: \.label, where: { !$0.patient.isNamed })
-    else { return }
-    let names = entries.filter { !$0.patient.isNamed }.prefix(3).map { quoted($0.name) }.joined(separator: ", ")
+    let place = " For a test set, give that line in --label-rules, or in `label_rules` of `external`"
+    obstacle = doubt.map { $0.text + (preprocessing.settings.labelPolicy == nil ? "" : place) }
+    // Headers that meant nothing in the study may mean nothing here.
+    let trustsHeaders = preprocessing.settings.headerPatients != .ignored
+    func isUnknown(_ entry: ManifestEntry) -> Bool {
+      trustsHeaders ? !entry.patient.isNamed : !entry.patient.isStated && entry.patientAliases.isEmpty
+    }
+    guard doubt == nil, dataset.patients != .eachFile, entries.exceedsTenth(ofClass: \.label, where: isUnknown) else {
+      return
+    }
+    let names = entries.filter(isUnknown).prefix(3).map { quoted($0.name) }.joined(separator: ", ")
     let fix =
       entries.contains(where: \.patient.isStated)
       ? "Give each image a patient, which can be one of its own"
       : """
       Add a column `patient`, or --patients with a pattern such as '{patient}_*'. If each file is another patient, add \
-      --patients none. In a study file, write `external: {folder: PATH, patients: none}` or the like
+      --patients none. In a study file, write `external: {root: PATH, patients: none}`
       """
     obstacle = """
       the patients of \(names), … are not stated, and results seem too certain if a patient has several images. \(fix)

@@ -61,6 +61,13 @@ struct RelatedImages {
     usesHeaders = joins && !areNamed
     joined = JoinedPatients(
       samples.map { ($0.patient, $0.fileName, isCurrent ? $0.site : nil, joins ? $0.file.stack.origin.patient : "") })
+    // Some files may have a placeholder such as ANON.
+    let mostJoined = Dictionary(grouping: zip(joined.owners, samples), by: \.0).values
+      .map { Set($0.compactMap(\.1.patient.statedName)).count }.max()
+    if let count = mostJoined, count >= 10, 5 * count > Set(samples.map(\.patient)).count {
+      warnings.append(
+        DatasetWarning("The DICOM headers join \(count) patients into one.", details: "\(DatasetWriter.headerAdvice)"))
+    }
 
     func pairs(_ relatives: [Int?]) -> [(Int, Int)] { relatives.enumerated().map { ($0, $1 ?? $0) } }
 
