@@ -16,7 +16,7 @@ import Testing
   /// Returns a view of a random texture. The shift is in pixels of the view.
   private func view(of number: Int, angle: Double, zoom: Double, shift: Double, mirrors: Bool) -> [Double] {
     let side = 400
-    let textures = [0, 1].map { waves(seed: UInt64(2 * number + $0), count: 12, maxFrequency: 0.14, side: side) }
+    let textures = [0, 1].map { waves(seed: UInt64(2 * number + $0), count: 12, maxFrequency: 0.22, side: side) }
     return (0..<Self.side * Self.side).map { (pixel: Int) -> Double in
       let x = 4 / zoom * (Double(pixel % Self.side) - 31.5 + shift)
       let y = (mirrors ? -4 : 4) / zoom * (Double(pixel / Self.side) - 31.5)

@@ -153,7 +153,7 @@ import Testing
   @Test func `padding is named if it has counted for the scale of the training files`() throws {
     var scan = SmallDICOM(frames: [Self.frame(100, at: nil)])
     scan.frames[0].values[..<200] = ArraySlice(repeating: -400, count: 200)
-    try withModel(trainedOn: [scan.file], "dcm") { model in
+    try withModel(trainedOn: [scan.file], "dcm", "intensities: {percentiles: [0.5, 99.5]}") { model in
       scan.others[0x0028_0120] = ("SS", SmallDICOM.word(-400))
       let lines = try model.read(scan.file, "dcm").remarks.lines
       #expect(lines.map { $0.contains("without its padding") } == [true])

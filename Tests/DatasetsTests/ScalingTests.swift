@@ -69,6 +69,18 @@ import Testing
     }
   }
 
+  @Test func `rare class that is brighter is not clipped`() throws {
+    try inTemporaryDirectory { url in
+      let folder = try ImageFolder(url, [])
+      let files = [1000, 2500].map { (level: Float) in Self.scan(0) { value, _, _ in level + 60 * value } }
+      for number in 0..<204 {
+        try folder.write(files[number / 200], to: "\(["a", "b"][number / 200])/\(number).npy")
+      }
+      let sorted = try levels(files[1], ModelOfFiles("folder: .", in: folder)).sorted()
+      #expect(sorted[160] > 0 && sorted[1440] - sorted[160] > 0.1)
+    }
+  }
+
   @Test func `files with different offsets keep their contrast`() throws {
     let files = (0..<12).map { number in
       Self.scan(number) { value, _, _ in 60 * value + (number % 3 == 0 ? 32_768 : 0) }

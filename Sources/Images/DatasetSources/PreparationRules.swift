@@ -66,8 +66,8 @@ package struct UsualValues: Codable, Sendable, Equatable {
   /// The type of most files.
   package let bitDepth: BitDepth
 
-  /// The range by which all measurements are scaled; `nil` for the percentiles of each file, if there were none to
-  /// derive it from, and in version 5.
+  /// The range by which all measurements are scaled; `nil` for the percentiles of each file, if no range fits
+  /// them, and in version 5.
   package let commonScaling: IntensityScaling?
 
   /// Whether most files have black bars, whatever their class. These are cut off. Other bars may be a shortcut, which

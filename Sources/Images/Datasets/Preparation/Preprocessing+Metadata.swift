@@ -10,8 +10,8 @@ extension Preprocessing {
     case .percentiles(let low, let high): "from percentile \(low) to \(high) of \(part)each file"
     case .relativeRange(let low, let high):
       """
-      from b + \(low) (m - b) to b + \(high) (m - b). In \(part)each file, b is percentile 10, and m is the median of \
-      the values above (b + a) / 2, where a is the mean of all values after clipping to the percentiles 10 and 90
+      from b + \(low) (m - b) to b + \(high) (m - b). In \(part)each file, b is the lower of 0 and percentile 10, and \
+      m is the median of the values above (b + a) / 2, where a is the mean of all, clipped to b and percentile 90
       """
     case .full: "from the minimum to the maximum of \(part)each file"
     case nil: "the window of each DICOM file"

@@ -51,19 +51,19 @@ extension UsualValues {
     var random = RandomGenerator(seed: 0)
     let shuffled = random.permutation(of: volumes.count).map { volumes[$0].map { candidates[$0] } }
     let files = Self.files(Array(shuffled.prefix(Self.sampleSize)), settings)
-    var hasBars = 2 * files.count { $0.scan != [1, 1] } > files.count
-    if hasBars {
-      // A rare class may be missing from the sample.
-      let byClass = Dictionary(grouping: shuffled) { $0[0].classes.first ?? "" }.valuesInKeyOrder
-      hasBars = !Self.barsRevealClass(
-        of: Self.files(byClass.flatMap { $0.prefix(max(Self.sampleSize / byClass.count, 4)) }, settings))
-    }
+    let byClass = Dictionary(grouping: shuffled) { $0[0].classes.first ?? "" }.valuesInKeyOrder
+    // A rare class may be missing from the sample.
+    lazy var balanced =
+      shuffled.count <= Self.sampleSize
+      ? files : Self.files(byClass.flatMap { $0.prefix(max(Self.sampleSize / byClass.count, 4)) }, settings)
+    let hasBars = 2 * files.count { $0.scan != [1, 1] } > files.count && !Self.barsRevealClass(of: balanced)
     guard var scale = Self.mostFrequent(files.map(\.scale)) else { return nil }
     let usual = files.filter { $0.scale == scale }
     // Dark scans hold bytes by chance, so nearly all files have to. Zeros and ones pass both tests, and 1 is white.
     if 10 * usual.count(where: \.holdsBytes) >= 9 * usual.count { scale = .bytes }
     if 10 * usual.count(where: \.holdsFractions) >= 9 * usual.count { scale = .fractions }
-    let centers = Dictionary(grouping: files) { $0.classes.first ?? "" }.values.map { $0.compactMap(\.center) }
+    let measured = scale == .measurements ? balanced : files
+    let centers = Dictionary(grouping: measured) { $0.classes.first ?? "" }.values.map { $0.compactMap(\.center) }
     // Files of 8 bits among measurements are exports, in another unit.
     let hasExports = 20 * files.count { $0.scale == .bytes } > files.count
     self.init(
@@ -71,21 +71,22 @@ extension UsualValues {
       commonScaling: CenterValues.scaling(of: centers, mayShareUnit: !hasExports), hasBars: hasBars)
   }
 
-  /// Reads some files, each of which may be several slices. Damaged ones are reported later, when all are read.
+  /// Reads some files, each of which may be several slices or volumes. Damaged ones are reported later, when all are read.
   private static func files(_ sample: [[ManifestEntry]], _ settings: DatasetSettings) -> [File] {
-    @Sendable func file(_ index: Int) -> File? {
-      let stacks = sample[index].compactMap { masked in
+    @Sendable func read(_ index: Int) -> [File] {
+      var stacks = sample[index].flatMap { masked in
         var entry = masked
         entry.mask = nil
-        return (try? StackReader.read(entry, reducingTo: PixelSize(rows: 1, columns: 1)))?.first
+        return (try? StackReader.read(entry, reducingTo: PixelSize(rows: 1, columns: 1))) ?? []
       }
-      guard let first = stacks.first else { return nil }
-      let volume = stacks.count > 1 && !first.isVolume ? try? PixelStack(joining: stacks, location: "") : nil
-      return File(volume ?? first, classes: sample[index][0].classes, settings)
+      if stacks.count > 1, !stacks[0].isVolume {
+        stacks = [(try? PixelStack(joining: stacks, location: "")) ?? stacks[0]]
+      }
+      return stacks.map { File($0, classes: sample[index][0].classes, settings) }
     }
 
-    return ImageDecoder.withReusedMemory { concurrentMap(sample.count, threads: AvailableCores.count, file) }
-      .compactMap(\.self)
+    return ImageDecoder.withReusedMemory { concurrentMap(sample.count, threads: AvailableCores.count, read) }
+      .flatMap(\.self)
   }
 
   private static func barsRevealClass(of files: [File]) -> Bool {

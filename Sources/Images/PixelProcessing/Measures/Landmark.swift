@@ -1,7 +1,7 @@
 import Foundation
 
 /// A bright or dark spot of an image. Its code describes its surroundings, and stays nearly the same if the image is
-/// shifted, rotated, mirrored or magnified, as in ORB (Rublee et al., 2011).
+/// shifted, rotated, mirrored or magnified.
 struct Landmark: Sendable {
   typealias Code = SIMD2<UInt64>
 

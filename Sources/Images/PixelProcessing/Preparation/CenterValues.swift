@@ -4,13 +4,13 @@ import Images
 
 /// The values in the center of a file, from some of which the scaling of a dataset's measurements is derived.
 package struct CenterValues: Sendable {
-  /// The distance from the base of the `Bulk`, in its unit, beyond which a saturated area is clipped: burned-in text, or
-  /// a code for missing data, must not leave the rest without contrast.
-  private static let maxDistance = 8.0
+  /// The distance from the `Bulk`, in its widths, beyond which a saturated area is clipped: burned-in text, or a code
+  /// for missing data, must not leave the rest without contrast.
+  private static let maxDistance = 4.0
 
   // Files of one unit differ by at most this factor in their contrast, and by this multiple of it in their level.
   private static let maxGain = 3.0
-  private static let maxOffset = 32.0
+  private static let maxOffset = 16.0
 
   private let base: Double
   private let unit: Double
@@ -26,18 +26,19 @@ package struct CenterValues: Sendable {
     let part = CenterBox.standard.pixels(in: scan)
     let center = stack.cropped(to: part)
     let bulk = Bulk(center.values(picking: max))
-    guard bulk.unit > 0 else { return nil }
     (base, unit) = (bulk.base, bulk.unit)
     let extremes = center.intensityBounds
     var (low, high) = stack.bounds(.usualPercentiles, in: part)
-    if low == Double(extremes.lowest) { low = max(low, base - Self.maxDistance * unit) }
-    if high == Double(extremes.highest) { high = min(high, base + Self.maxDistance * unit) }
+    let reach = Self.maxDistance * (bulk.high - bulk.low)
+    if low == Double(extremes.lowest) { low = max(low, bulk.low - reach) }
+    if high == Double(extremes.highest) { high = min(high, bulk.high + reach) }
     // An object may be too small for the high percentile.
     values = [Double(extremes.lowest), low, max(high, base + unit), Double(extremes.highest)]
+    guard unit > 0, span > 0 else { return nil }
   }
 
   /// Returns one range for all files if they have one unit, and otherwise a range in the unit of each; `nil` if there
-  /// are no files.
+  /// are no files, or if they differ by offsets that neither range could hold.
   /// - Parameters:
   ///   - classes: the files of each class. What differs only between classes is evidence, and no unit.
   ///   - mayShareUnit: `false` if other files are known to have another unit.
@@ -55,10 +56,10 @@ package struct CenterValues: Sendable {
       return deviations[files.count - 1 - files.count / 20] - deviations[files.count / 20]
     }
 
-    // A gain changes both. A lesion changes only the span, and a background only the unit.
-    let haveGains = min(spread { log($0.unit) }, spread { log($0.span) }) > log(maxGain)
-    let haveOffsets = spread { $0.base + $0.unit } > maxOffset * files.map(\.unit).sorted()[files.count / 2]
-    let shareUnit = mayShareUnit && !haveGains && !haveOffsets
+    // A gain changes both. A lesion changes only the span, and an offset only the unit.
+    let shareUnit = mayShareUnit && min(spread { log($0.unit) }, spread { log($0.span) }) <= log(maxGain)
+    let usualSpan = files.map(\.span).sorted()[files.count / 2]
+    if shareUnit, spread(of: { $0.base + $0.unit }) > maxOffset * usualSpan { return nil }
     for (index, file) in files.enumerated() where !shareUnit {
       files[index].values = file.values.map { ($0 - file.base) / file.unit }
     }

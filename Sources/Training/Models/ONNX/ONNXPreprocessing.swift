@@ -120,7 +120,7 @@ struct ONNXPreprocessing {
 
     if case .relativeRange(let low, let high) = scaling {
       // See `Bulk`.
-      let base = percentile(UsualFiles.bulkMargin, of: brightest)
+      let base = percentile(UsualFiles.bulkMargin, of: brightest)("Min", 0)
       let excess = (brightest - base)("Reshape", [-1])
       let mean = excess("Relu")("Min", percentile(UsualFiles.bulkMargin, of: excess("Neg"))("Neg")).reduced("Mean", [0])
       let fraction = excess("Greater", mean / 2).cast().reduced("Mean", [0])("Squeeze")
