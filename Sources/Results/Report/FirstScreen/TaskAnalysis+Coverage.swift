@@ -13,7 +13,7 @@ extension TaskAnalysis {
       return source.region.centerBox != nil && source.stampedClass == nil ? BorderText.limit : nil
     }
     let gap = "Without all tests, shortcuts in the images may go unnoticed."
-    guard !conclusion.missingTests.contains(where: [.concepts, .editedImages].contains) else { return gap }
+    guard Set(conclusion.missingTests).isDisjoint(with: [.concepts, .editedImages]) else { return gap }
     guard experiment.concepts == nil else {
       // The framing is always tested.
       guard experiment.chosenArm.mean(of: Metric(.framingAccuracy)) != nil else { return gap }
