@@ -69,6 +69,89 @@ import Testing
     }
   }
 
+  @Test func `objects of any size on a noisy ground keep their contrast`() throws {
+    let files = (0..<12).map { number in
+      Self.scan(number) { value, row, column in
+        let isInside = hypot(Float(row - 20), Float(column - 20)) < Float(4 + number / 2)
+        return [1, 3, 9][number % 3] * (isInside ? 600 + 60 * value : 10 * abs(value))
+      }
+    }
+    try withModel(trainedOn: files, "npy", count: 12) { model in
+      for file in [files[0], files[11]] {
+        let sorted = try levels(file, model).sorted(by: >)
+        #expect(sorted[20] > 0 && sorted[0] - sorted[40] > 0.03)
+      }
+    }
+  }
+
+  @Test func `mark that is larger than the object does not change it`() throws {
+    func scan(_ seed: Int, isMarked: Bool) -> Data {
+      Self.scan(seed) { value, row, column in
+        let mark: Float = isMarked && (6..<10).contains(row) && (8..<28).contains(column) ? 3000 : 0
+        return [1, 3, 9][seed % 3] * ((20..<27).contains(row) && (20..<27).contains(column) ? 600 + 60 * value : mark)
+      }
+    }
+
+    try withModel(trainedOn: (0..<12).map { scan($0, isMarked: $0 % 2 == 1) }, "npy", count: 12) { model in
+      let objects = try [false, true].map { try levels(scan(0, isMarked: $0), model).suffix(25 * Self.side) }
+      #expect(zip(objects[0], objects[1]).allSatisfy { abs($0 - $1) < 0.005 })
+    }
+  }
+
+  /// Returns scans with a lesion of 2 x 2 pixels, whose brightness depends on the class.
+  private func lesions(_ heights: [Float]) -> [Data] {
+    (0..<12).map { number in
+      Self.scan(number) { 1000 + 60 * $0 + ($1 / 2 == 10 && $2 / 2 == 10 ? heights[number % 2] : 0) }
+    }
+  }
+
+  @Test func `lesions keep their difference in brightness, and clipped ones are named`() throws {
+    let files = lesions([1500, 4500])
+    try withModel(trainedOn: files, "npy", count: 12) { model in
+      let sorted = try files.prefix(2).map { try levels($0, model).sorted(by: >) }
+      #expect(sorted[1][0] - sorted[0][0] > 0.15 && sorted[0][8] - sorted[0][1592] > 0.2)
+      #expect(model.prepared.hasWarning("6 files have spots above"))
+    }
+    try withModel(trainedOn: lesions([0, 1500]), "npy", count: 12) { #expect(!$0.prepared.hasWarning("spots above")) }
+  }
+
+  @Test func `metal leaves the contrast of the tissue`() throws {
+    let files = lesions([30_000, 8000])
+    try withModel(trainedOn: files, "npy", count: 12) { model in
+      let sorted = try levels(files[0], model).sorted()
+      #expect(sorted[1592] - sorted[8] > 0.5)
+    }
+  }
+
+  @Test func `class with a far lower gain is not black, and the gain is named`() throws {
+    let files = (0..<12).map { number in Self.scan(number) { value, _, _ in [40, 1][number % 2] * (1000 + 60 * value) } }
+    try withModel(trainedOn: files, "npy", count: 12) { model in
+      let sorted = try levels(files[1], model).sorted()
+      #expect(sorted[1440] - sorted[160] > 0.4 && model.prepared.hasWarning("times as bright as those of b"))
+    }
+  }
+
+  @Test(arguments: [0.2, 1, 1.8] as [Float]) func `test images with another gain are named`(gain: Float) throws {
+    try inTemporaryDirectory { url in
+      let folder = try ImageFolder(url, [])
+      for number in 0..<16 {
+        let file = Self.scan(number) { value, _, column in
+          column < 12 ? 10 * abs(value) : (number < 12 ? 1 : gain) * (1000 + 150 * value)
+        }
+        try folder.write(file, to: "\(number < 12 ? "train" : "test")/\(["a", "b"][number % 2])/\(number).npy")
+      }
+      #expect(try folder.prepare("folder: .").hasWarning("4 files are dark or partly white") == (gain != 1))
+    }
+  }
+
+  @Test func `export in 8 bits is refused by a model with one range`() throws {
+    try withModel(trainedOn: lesions([0, 0]), "npy", count: 12) { model in
+      let export = try PNGWriter.encode(speckles(1600).map { UInt8($0) }, width: 40, height: 40, as: .gray)
+      #expect(try !model.read(export, "png").refusal.isEmpty)
+      #expect(try model.read(export, "png", allowsMismatch: true).images.count == 1)
+    }
+  }
+
   @Test func `rare class that is brighter is not clipped`() throws {
     try inTemporaryDirectory { url in
       let folder = try ImageFolder(url, [])

@@ -32,7 +32,7 @@ final class DatasetChecks {
       checkClassSizes, checkMaskLosses, checkMaskCoverage, checkMissingMasks, checkVolumes,
       checkHeaders, checkIntensities, checkCrop, checkPatients, checkMaskLikeImages, checkProperties, checkMaskValues,
       checkMaskChanges, checkMaskEncoding, checkIgnoredBoxes, checkFoldCount, checkSites,
-      checkPatientsOfSites, checkInferenceSettings, checkLosses, checkResolution, checkTransparency,
+      checkPatientsOfSites, checkInferenceSettings, checkLosses, checkResolution, checkTransparency, checkScaling,
       checkFoldNames, checkSharedMasks, checkViews,
     ]
     for check in checks {

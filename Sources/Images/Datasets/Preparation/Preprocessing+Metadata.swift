@@ -11,7 +11,9 @@ extension Preprocessing {
     case .relativeRange(let low, let high):
       """
       from b + \(low) (m - b) to b + \(high) (m - b). In \(part)each file, b is the lower of 0 and percentile 10, and \
-      m is the median of the values above (b + a) / 2, where a is the mean of all, clipped to b and percentile 90
+      m is the median of the foreground, without what is over 3 times as far from b as its lower quartile. The \
+      foreground exceeds b by over sum(x * x) / sum(x) / 3, where x are the values clipped to b and percentile 90, \
+      minus b
       """
     case .full: "from the minimum to the maximum of \(part)each file"
     case nil: "the window of each DICOM file"

@@ -8,6 +8,7 @@ package struct UsualFiles {
 
   /// See `Bulk`.
   package static let bulkMargin = Bulk.margin
+  package static let markFactor = Bulk.markFactor
 
   package let bitDepth: BitDepth
 

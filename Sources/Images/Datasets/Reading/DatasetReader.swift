@@ -239,7 +239,7 @@ extension DatasetReader {
     }
     guard !usable.isEmpty else { return StoredImages(unusable: unusable) }
     var masks = convertMasks(of: &stack)
-    let file = SourceFile(first.pixels, stack, keepsDetail: settings.maxResolution == nil)
+    let file = SourceFile(first.pixels, stack, settings)
     let conversion = try target?.conversion(of: file, location: first.location)
     var resolved = conversion?.settings ?? settings
     resolved.maskValues = resolved.maskValues.resolving(assumptions.maskEncoding)

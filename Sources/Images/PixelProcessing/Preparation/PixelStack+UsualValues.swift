@@ -17,6 +17,16 @@ extension PixelStack {
     bounds(.usualPercentiles, in: CenterBox.standard.pixels(in: PixelRectangle(size)))
   }
 
+  /// Returns the maximum of the center and an estimate of its bulk; `nil` unless a range from a survey scales the file.
+  package func surveyedCenter(_ settings: DatasetSettings) -> (peak: Double, bulk: Bulk)? {
+    guard settings.intensities == nil, settings.rules?.edition != nil, bitDepth != .uint8,
+      settings.rules?.usualValues?.commonScaling != nil, displayWindows(settings) == nil
+    else { return nil }
+    let center = center
+    let sample = center.values(picking: max).map { $0.evenlySpacedSample(of: 4001) }
+    return (Double(center.intensityBounds.highest), Bulk(sample))
+  }
+
   /// Returns whether the center has only the 256 levels of an 8-bit image, on a scale from 0 to `white`.
   package func holdsBytes(white: Float) -> Bool {
     center.slicesWithoutPadding.joined().allSatisfy { value in

@@ -13,6 +13,9 @@ package final class SourceFile: Sendable {
   package let minIntensity: Float
   package let maxIntensity: Float
 
+  /// See `PixelStack.surveyedCenter`.
+  package let center: (peak: Double, bulk: Bulk)?
+
   /// Whether the file has from 2 to `maxMaskValues` different values, as a mask does.
   package let hasFewValues: Bool
 
@@ -32,21 +35,21 @@ package final class SourceFile: Sendable {
 
   let byteCount: Int
 
-  /// - Parameter keepsDetail: `false` if the images are reduced before they are enlarged.
-  package init(_ pixels: PixelSource, _ stack: PixelStack, keepsDetail: Bool) {
+  package init(_ pixels: PixelSource, _ stack: PixelStack, _ settings: DatasetSettings) {
     var emptyStack = stack
     emptyStack.slices = []
     emptyStack.masks = stack.masks.map { _ in [] }
     self.stack = emptyStack
     pixelBytes = stack.slices.reduce(0) { $0 + $1.count * MemoryLayout<Float>.size }
     (minIntensity, maxIntensity) = stack.intensityBounds
+    center = stack.surveyedCenter(settings)
     hasFewValues = minIntensity < maxIntensity && stack.hasAtMost(values: Self.maxMaskValues)
     whiteLevel = stack.whiteLevel
     colorFraction = stack.colorFraction(span: maxIntensity - minIntensity)
     // Larger images are never enlarged.
     let canBeEnlarged =
-      keepsDetail && stack.fullSize.isAllowed && stack.fullSize == stack.size && stack.bitDepth == .uint8
-      && !stack.isVolume
+      settings.maxResolution == nil && stack.fullSize.isAllowed && stack.fullSize == stack.size
+      && stack.bitDepth == .uint8 && !stack.isVolume
     if canBeEnlarged {
       let gray = Intensities.gray(stack.slices[0], channels: stack.channels)
       noise = ImageProperties.noise(gray, stack.size)

@@ -122,9 +122,16 @@ struct ONNXPreprocessing {
       // See `Bulk`.
       let base = percentile(UsualFiles.bulkMargin, of: brightest)("Min", 0)
       let excess = (brightest - base)("Reshape", [-1])
-      let mean = excess("Relu")("Min", percentile(UsualFiles.bulkMargin, of: excess("Neg"))("Neg")).reduced("Mean", [0])
-      let fraction = excess("Greater", mean / 2).cast().reduced("Mean", [0])("Squeeze")
-      let unit = quantile(fraction / 2, of: excess("Neg"))("Neg")
+      let negated = excess("Neg")
+      let clipped = excess("Relu")("Min", percentile(UsualFiles.bulkMargin, of: negated)("Neg"))
+
+      func mean(_ values: ONNXValue) -> ONNXValue { values.reduced("Mean", [0])("Squeeze") }
+
+      let threshold = mean(clipped * clipped) / mean(clipped)("Max", ONNXValue.tiny) / 3
+      let foreground = mean(excess("Greater", threshold).cast())
+      let quartile = quantile(foreground * 0.75, of: negated)("Neg")
+      let marks = mean(excess("Greater", quartile * UsualFiles.markFactor).cast())
+      let unit = quantile((foreground + marks) / 2, of: negated)("Neg")
       return levels(of: values, black: base + unit * low, white: base + unit * high)
     }
     let percents = if case .percentiles(let low, let high) = scaling { [low, high] } else { [0.0, 100] }
