@@ -1,6 +1,7 @@
 import Datasets
 import Foundation
 import Images
+import Randomness
 import TestKit
 import Testing
 
@@ -15,15 +16,16 @@ import Testing
 
   /// Returns a view of a random texture. The shift is in pixels of the view.
   private func view(of number: Int, angle: Double, zoom: Double, shift: Double, mirrors: Bool) -> [Double] {
-    let side = 400
-    let textures = [0, 1].map { waves(seed: UInt64(2 * number + $0), count: 12, maxFrequency: 0.22, side: side) }
+    var random = RandomGenerator(seed: UInt64(number))
+    let waves = (0..<24).map { _ in (x: 2 * random.uniform() - 1, y: random.uniform(), phase: 6 * random.uniform()) }
     return (0..<Self.side * Self.side).map { (pixel: Int) -> Double in
-      let x = 4 / zoom * (Double(pixel % Self.side) - 31.5 + shift)
-      let y = (mirrors ? -4 : 4) / zoom * (Double(pixel / Self.side) - 31.5)
-      let column = Int(x * cos(angle) - y * sin(angle) + 200)
-      let row = Int(x * sin(angle) + y * cos(angle) + 200)
-      // The waves of one texture all run in similar directions.
-      return 128 + 9 * (textures[0][row * side + column] + textures[1][row * side + side - 1 - column])
+      let x = (Double(pixel % Self.side) - 31.5 + shift) / zoom
+      let y = (mirrors ? -1 : 1) * (Double(pixel / Self.side) - 31.5) / zoom
+      let column = x * cos(angle) - y * sin(angle)
+      let row = x * sin(angle) + y * cos(angle)
+      var value = 128.0
+      for wave in waves { value += 9 * sin(wave.x * column + wave.y * row + wave.phase) }
+      return value
     }
   }
 

@@ -71,7 +71,8 @@ extension UsualValues {
       commonScaling: CenterValues.scaling(of: centers, mayShareUnit: !hasExports), hasBars: hasBars)
   }
 
-  /// Reads some files, each of which may be several slices or volumes. Damaged ones are reported later, when all are read.
+  /// Reads some files, each of which may be several slices or volumes.
+  /// Damaged ones are reported later, when all are read.
   private static func files(_ sample: [[ManifestEntry]], _ settings: DatasetSettings) -> [File] {
     @Sendable func read(_ index: Int) -> [File] {
       var stacks = sample[index].flatMap { masked in

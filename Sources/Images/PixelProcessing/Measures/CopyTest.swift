@@ -62,13 +62,13 @@ struct CopyTest: Sendable {
   }
 
   /// Returns whether the details of two images, or of parts of them, are those of copies.
-  /// - Parameter acceptsUnspecific: whether details that correlate suffice, as before version 5.
+  /// - Parameter isSpecific: returns whether details that correlate belong to these two images alone.
   func haveSameDetails(
     _ first: (image: Int, part: Thumbnail), _ second: (image: Int, part: Thumbnail),
-    minCorrelation: Float = minContradictingCorrelation, acceptsUnspecific: Bool = false
+    minCorrelation: Float = minContradictingCorrelation, isSpecific: (DetailMatch) -> Bool = \.isSpecific
   ) -> Bool {
     guard let match = first.part.details(alignedWith: second.part), match.correlation >= minCorrelation,
-      acceptsUnspecific || match.isSpecific
+      isSpecific(match)
     else { return false }
     return !areOtherDrawings(first.image, second.image, match)
   }
@@ -101,7 +101,9 @@ struct CopyTest: Sendable {
       return false
     }
     let position = { (point: SIMD2<Float>) in disc.center + point * disc.radius / Float(2).squareRoot() }
-    return haveSameDetails((second, images[1].square { pose[position($0)] }), (first, images[0].square(at: position)))
+    return haveSameDetails(
+      (second, images[1].square { pose[position($0)] }), (first, images[0].square(at: position)),
+      isSpecific: \.isSpecificAfterSearch)
   }
 
   /// Returns the number of `others` that have the coarse gray levels of an image.

@@ -39,18 +39,23 @@ struct DetailMatch {
   ///
   /// Blurred images of different eyes have no details but the camera's round edge and its shading, which correlate as
   /// well as those of copies. But an edge or a smooth shading still matches after a shift along it.
-  var isSpecific: Bool {
-    guard parts.count(where: { $0.correlation > 0.8 }) < 33 else { return true }
+  var isSpecific: Bool { parts.count { $0.correlation > 0.8 } >= 33 || texturedCount >= 12 }
+
+  /// The same for images that a search has moved onto each other. It finds a good position for any two objects of one
+  /// shape, so that their details must match almost exactly, or a third of them in only one position.
+  var isSpecificAfterSearch: Bool { correlation >= 0.98 || texturedCount >= 16 }
+
+  /// The number of parts that match in only one position.
+  private var texturedCount: Int {
     let shifts: [(down: Int, right: Int)] = [-2, 0, 2].flatMap { down in [-2, 0, 2].map { (down: down, right: $0) } }
       .filter { $0 != (0, 0) }
-    let textured = parts.count { top, left, correlation in
+    return parts.count { top, left, correlation in
       let own = Self.part(of: first, top, left)
       return correlation > CopyTest.minCorrelation
         && shifts.allSatisfy {
           own.correlation(with: Self.part(of: second, top + $0.down, left + $0.right)) < correlation - 0.3
         }
     }
-    return textured >= 12
   }
 
   /// Whether no part differs much more than the best ones, as after compression or resizing. Different plots share

@@ -38,7 +38,7 @@ package struct SimilarImageFinder: Sendable {
         guard let thumbnail else { return false }
         return test.haveSameDetails(
           (index, thumbnail.reoriented(reorientation)), (other, test.thumbnail(of: other)), minCorrelation: limit,
-          acceptsUnspecific: acceptsUnspecificDetails)
+          isSpecific: isSpecific)
       }
       let equal = candidates.filter { test.isNearlyEqual(index, $0.reorientation, to: $0.other) }
       func pair(with other: Int) -> (Int, Int) { (min(index, other), max(index, other)) }
@@ -46,6 +46,8 @@ package struct SimilarImageFinder: Sendable {
     }
     return (found.flatMap(\.0), found.flatMap(\.1))
   }
+
+  private func isSpecific(_ match: DetailMatch) -> Bool { acceptsUnspecificDetails || match.isSpecific }
 
   /// Returns the pairs that overlap widely after a shift, a rotation, a reflection or a zoom.
   package func augmentedPairs() -> [(Int, Int)] {
@@ -75,7 +77,7 @@ package struct SimilarImageFinder: Sendable {
         let rotated = disc(of: center.image, scale: center.scale).square(rotation)
         let square = disc(of: other.image, scale: other.scale).square()
         return test.haveSameDetails(
-          (center.image, rotated), (other.image, square), acceptsUnspecific: acceptsUnspecificDetails)
+          (center.image, rotated), (other.image, square), isSpecific: isSpecific)
           ? (other.image, center.image) : nil
       }
     }
