@@ -1,6 +1,8 @@
+import DatasetSources
 import Datasets
 import Foundation
 import Images
+import PixelProcessing
 import Randomness
 import TestKit
 import Testing
@@ -64,6 +66,22 @@ import Testing
       let (start, end) = (curve[column - 1], curve[column])
       if (min(start, end) - 1...max(start, end) + 1).contains(Double(row)) { return 60 }
       return row % gridStep == 0 || column % gridStep == 0 ? 170 : 255
+    }
+  }
+
+  @Test func `smaller copies of plots are found, each with its own original`() throws {
+    try inTemporaryDirectory { url in
+      let folder = try ImageFolder(url, [])
+      let sizes = [128, 56].map { PixelSize(rows: $0, columns: $0) }
+      for number in 0..<12 {
+        let pixels = plot(number, gridStep: 12, height: 18)
+        try write(pixels, side: 128, to: "\(["a", "b"][number % 2])/\(number).png", in: folder)
+        let small = BilinearResize.resize(pixels.map { Float($0) }, from: sizes[0], channels: 1, to: sizes[1])
+        try write(small.map { Double($0) }, side: 56, to: "\(["a", "b"][number % 2])/\(number)x.png", in: folder)
+      }
+      let prepared = try folder.prepare("folder: .\nsize: [128, 128]")
+      #expect(prepared.summary.splits.reduce(0) { $0 + $1.patientCount } == 12)
+      #expect(prepared.dividedCount { $0.replacing("x", with: "") } == 0)
     }
   }
 

@@ -124,7 +124,8 @@ import Testing
   }
 
   @Test func `class with a far lower gain is not black, and the gain is named`() throws {
-    let files = (0..<12).map { number in Self.scan(number) { value, _, _ in [40, 1][number % 2] * (1000 + 60 * value) } }
+    let files = (0..<12).map { number in Self.scan(number) { value, _, _ in [40, 1][number % 2] * (1000 + 60 * value) }
+    }
     try withModel(trainedOn: files, "npy", count: 12) { model in
       let sorted = try levels(files[1], model).sorted()
       #expect(sorted[1440] - sorted[160] > 0.4 && model.prepared.hasWarning("times as bright as those of b"))

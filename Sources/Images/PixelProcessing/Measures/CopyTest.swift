@@ -23,10 +23,14 @@ struct CopyTest: Sendable {
   let image: @Sendable (Int) -> GrayImage
   private let knowsDrawings: Bool
 
+  /// Some arbitrary images, which show what all have in common.
+  private let references: [Int]
+
   /// - Parameter knowsDrawings: `false` to compare them like other images, as before version 6.
   init(count: Int, size: PixelSize, knowsDrawings: Bool = true, image: @escaping @Sendable (Int) -> GrayImage) {
     descriptors = ImageDescriptors(count: count) { Thumbnail(gray: image($0).pixels, size: size) }
     self.knowsDrawings = knowsDrawings
+    references = Array(0..<count).evenlySpacedSample(of: 8)
     side = min(size.rows, size.columns)
     self.image = image
   }
@@ -57,7 +61,7 @@ struct CopyTest: Sendable {
   /// Returns whether an image shares most details with three of eight arbitrary others, as on millimeter paper.
   private func hasCommonGround(_ index: Int) -> Bool {
     let own = thumbnail(of: index).pixels
-    let others = Array(descriptors.whole.indices).evenlySpacedSample(of: 8).filter { $0 != index }
+    let others = references.filter { $0 != index }
     return others.count { DetailMatch(own, thumbnail(of: $0).pixels)?.correlation ?? 0 >= Self.minCorrelation } >= 3
   }
 

@@ -1,3 +1,4 @@
+import DatasetSources
 import Images
 
 /// The comparison of the details of two aligned thumbnails, in 7 x 7 parts.
@@ -61,6 +62,18 @@ struct DetailMatch {
   /// Whether no part differs much more than the best ones, as after compression or resizing. Different plots share
   /// their grid and their axes, which are most of their details, and differ only along the curves.
   var isUniform: Bool {
+    if isUniform(first, second) { return true }
+    // A smaller copy has lost the finest details, and some of the contrast of the others.
+    let size = PixelSize(rows: Self.side, columns: Self.side)
+    let coarse = [first, second].map { details in
+      let blurred = GrayImage(pixels: details, size: size, aspectRatio: 1).blurred.pixels
+      let norm = parts.flatMap { Self.part(of: blurred, $0.top, $0.left) }.reduce(0) { $0 + $1 * $1 }.squareRoot()
+      return blurred.map { $0 / max(norm, 1e-9) }
+    }
+    return isUniform(coarse[0], coarse[1])
+  }
+
+  private func isUniform(_ first: [Float], _ second: [Float]) -> Bool {
     let energies = parts.map { top, left, _ in
       zip(Self.part(of: first, top, left), Self.part(of: second, top, left)).reduce(SIMD2<Float>.zero) {
         $0 + SIMD2(($1.0 - $1.1) * ($1.0 - $1.1), $1.0 * $1.0 + $1.1 * $1.1)
