@@ -23,10 +23,14 @@ struct CopyTest: Sendable {
   let image: @Sendable (Int) -> GrayImage
   private let knowsDrawings: Bool
 
+  /// Some arbitrary images, which show what all have in common.
+  private let references: [Int]
+
   /// - Parameter knowsDrawings: `false` to compare them like other images, as before version 6.
   init(count: Int, size: PixelSize, knowsDrawings: Bool = true, image: @escaping @Sendable (Int) -> GrayImage) {
     descriptors = ImageDescriptors(count: count) { Thumbnail(gray: image($0).pixels, size: size) }
     self.knowsDrawings = knowsDrawings
+    references = Array(0..<count).evenlySpacedSample(of: 8)
     side = min(size.rows, size.columns)
     self.image = image
   }
@@ -57,18 +61,18 @@ struct CopyTest: Sendable {
   /// Returns whether an image shares most details with three of eight arbitrary others, as on millimeter paper.
   private func hasCommonGround(_ index: Int) -> Bool {
     let own = thumbnail(of: index).pixels
-    let others = Array(descriptors.whole.indices).evenlySpacedSample(of: 8).filter { $0 != index }
+    let others = references.filter { $0 != index }
     return others.count { DetailMatch(own, thumbnail(of: $0).pixels)?.correlation ?? 0 >= Self.minCorrelation } >= 3
   }
 
   /// Returns whether the details of two images, or of parts of them, are those of copies.
-  /// - Parameter acceptsUnspecific: whether details that correlate suffice, as before version 5.
+  /// - Parameter isSpecific: returns whether details that correlate belong to these two images alone.
   func haveSameDetails(
     _ first: (image: Int, part: Thumbnail), _ second: (image: Int, part: Thumbnail),
-    minCorrelation: Float = minContradictingCorrelation, acceptsUnspecific: Bool = false
+    minCorrelation: Float = minContradictingCorrelation, isSpecific: (DetailMatch) -> Bool = \.isSpecific
   ) -> Bool {
     guard let match = first.part.details(alignedWith: second.part), match.correlation >= minCorrelation,
-      acceptsUnspecific || match.isSpecific
+      isSpecific(match)
     else { return false }
     return !areOtherDrawings(first.image, second.image, match)
   }
@@ -101,7 +105,9 @@ struct CopyTest: Sendable {
       return false
     }
     let position = { (point: SIMD2<Float>) in disc.center + point * disc.radius / Float(2).squareRoot() }
-    return haveSameDetails((second, images[1].square { pose[position($0)] }), (first, images[0].square(at: position)))
+    return haveSameDetails(
+      (second, images[1].square { pose[position($0)] }), (first, images[0].square(at: position)),
+      isSpecific: \.isSpecificAfterSearch)
   }
 
   /// Returns the number of `others` that have the coarse gray levels of an image.

@@ -1,3 +1,4 @@
+import DatasetSources
 import Images
 
 /// The comparison of the details of two aligned thumbnails, in 7 x 7 parts.
@@ -39,23 +40,40 @@ struct DetailMatch {
   ///
   /// Blurred images of different eyes have no details but the camera's round edge and its shading, which correlate as
   /// well as those of copies. But an edge or a smooth shading still matches after a shift along it.
-  var isSpecific: Bool {
-    guard parts.count(where: { $0.correlation > 0.8 }) < 33 else { return true }
+  var isSpecific: Bool { parts.count { $0.correlation > 0.8 } >= 33 || texturedCount >= 12 }
+
+  /// The same for images that a search has moved onto each other. It finds a good position for any two objects of one
+  /// shape, so that their details must match almost exactly, or a third of them in only one position.
+  var isSpecificAfterSearch: Bool { correlation >= 0.98 || texturedCount >= 16 }
+
+  /// The number of parts that match in only one position.
+  private var texturedCount: Int {
     let shifts: [(down: Int, right: Int)] = [-2, 0, 2].flatMap { down in [-2, 0, 2].map { (down: down, right: $0) } }
       .filter { $0 != (0, 0) }
-    let textured = parts.count { top, left, correlation in
+    return parts.count { top, left, correlation in
       let own = Self.part(of: first, top, left)
       return correlation > CopyTest.minCorrelation
         && shifts.allSatisfy {
           own.correlation(with: Self.part(of: second, top + $0.down, left + $0.right)) < correlation - 0.3
         }
     }
-    return textured >= 12
   }
 
   /// Whether no part differs much more than the best ones, as after compression or resizing. Different plots share
   /// their grid and their axes, which are most of their details, and differ only along the curves.
   var isUniform: Bool {
+    if isUniform(first, second) { return true }
+    // A smaller copy has lost the finest details, and some of the contrast of the others.
+    let size = PixelSize(rows: Self.side, columns: Self.side)
+    let coarse = [first, second].map { details in
+      let blurred = GrayImage(pixels: details, size: size, aspectRatio: 1).blurred.pixels
+      let norm = parts.flatMap { Self.part(of: blurred, $0.top, $0.left) }.reduce(0) { $0 + $1 * $1 }.squareRoot()
+      return blurred.map { $0 / max(norm, 1e-9) }
+    }
+    return isUniform(coarse[0], coarse[1])
+  }
+
+  private func isUniform(_ first: [Float], _ second: [Float]) -> Bool {
     let energies = parts.map { top, left, _ in
       zip(Self.part(of: first, top, left), Self.part(of: second, top, left)).reduce(SIMD2<Float>.zero) {
         $0 + SIMD2(($1.0 - $1.1) * ($1.0 - $1.1), $1.0 * $1.0 + $1.1 * $1.1)
