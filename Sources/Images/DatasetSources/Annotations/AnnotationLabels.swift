@@ -6,8 +6,8 @@ struct AnnotationLabels {
   /// The categories of each entry; `nil` if the annotations do not list it.
   private var categories: [Set<String>?]
 
-  /// For each entry, the lists of categories that deny all others: that of each annotator, and one without findings if it
-  /// is listed as negative.
+  /// For each entry, the lists of categories that deny all others: that of each annotator, and one without findings if
+  /// it is listed as negative.
   private var answers: [[[String]]]
 
   /// The names of the annotated images and of the files that fit no entry, without their folders.
