@@ -105,6 +105,22 @@ import Testing
     }
   }
 
+  @Test func `label of several words is not lost in a list, nor divided by the advice`() throws {
+    try withTable("label", ["Mass", "Pleural Effusion", "Edema and Pleural Effusion"]) { folder throws in
+      let text = try masses("table: t.csv\nlabels: [Mass, Pleural Effusion]", in: folder).misreadings
+      #expect(text.contains("put `|` between them"), "\(text)")
+    }
+  }
+
+  @Test func `test set can return to the default separator`() throws {
+    var policy = LabelPolicy()
+    policy.separators = ";"
+    for (line, separators) in [(Self.uncertain, ";"), (#"label_separator: "|""#, "|")] {
+      policy.adopt(try LabelPolicy(rules: DocumentField(document: line, file: "", expected: "")))
+      #expect(policy.separators == separators)
+    }
+  }
+
   @Test func `label for normal images does not dispute itself`() throws {
     try withTable(Self.boxes, ["Mass,2,2,9,9", "normal,2,2,9,9"]) { folder throws in
       #expect(try counts("images: images/*\nannotations: t.csv\nlabels: [normal, Mass]", in: folder) == [30, 60])

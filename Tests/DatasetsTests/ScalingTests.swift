@@ -132,6 +132,19 @@ import Testing
     }
   }
 
+  @Test func `class of empty images takes no difference in brightness from the others`() throws {
+    let files = (0..<12).map { number in
+      Self.scan(number) { value, row, column in
+        let isObject = number % 2 == 1 && abs(row - 20) < 8 && abs(column - 20) < 8
+        return value * value * value + (isObject ? (number % 4 == 1 ? 300 : 600) : 0)
+      }
+    }
+    try withModel(trainedOn: files, "npy", count: 12) { model in
+      let centers = try [1, 3].map { try levels(files[$0], model)[20 * Self.side + 20] }
+      #expect(centers[1] - centers[0] > 0.3, "\(centers)")
+    }
+  }
+
   @Test(arguments: [0.2, 1, 1.8] as [Float]) func `test images with another gain are named`(gain: Float) throws {
     try inTemporaryDirectory { url in
       let folder = try ImageFolder(url, [])

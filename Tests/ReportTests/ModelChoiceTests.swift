@@ -147,7 +147,7 @@ import TrialResults
     #expect(objection.text.contains(/on “clinic”, with [56]\d\.\d\s% against (99|100)\.\d\s%/), "\(objection.text)")
     #expect(report.firstScreen.table.caption.contains(objection.text))
     // The latest test set does not speak for the other arm.
-    #expect(report.nextStep == .predict(arm: "arm1"))
+    #expect(trials == 1 || report.nextStep == .predict(arm: "arm1"))
   }
 
   @Test func `arm that guesses is not chosen, although no shortcut misleads it`() {

@@ -47,7 +47,7 @@ import TrialTestKit
   /// A new field fails here until `StudyGrowth` knows it. `final_trials` and `data` have tests of their own.
   @Test(
     arguments: Set((Study.fields + Experiment.fields + Experiment.sourceFields).map(\.name)).subtracting([
-      "max_time", "final_trials", "data",
+      "max_time", "final_trials", "data", "retired_arms",
     ]))
   func `edit of any other field is no growth`(field: String) throws {
     let edit = try #require(Self.forbiddenEdits[field])
@@ -57,6 +57,7 @@ import TrialTestKit
 
   @Test(arguments: [
     ("trials_per_arm: 3", "trials_per_arm: 300"), ("seed: 7", "seed: 7\nfinal_trials: 2"),
+    ("scenario: tag", "scenario: tag\n    retired_arms: [b]"),
     ("seed: 7", "seed: 7\nmax_time: {trial: 1 h}"), ("      - name: b", "      - name: c\n      - name: b"),
     ("experiments:", "experiments:\n  - {name: new, scenario: edge, arms: [{name: a}]}"),
     ("batch_size: 8", "batch_size: [4, 8]"), ("weight: 0.5", "weight: [0.5, 1]"),

@@ -286,8 +286,8 @@ extension EndToEndTests {
         environment: ["HEATSWEEP_CACHE": cache.path])
       #expect(try coordinator.waitForExit() == 0, "\(coordinator.errors)")
       #expect(try worker.waitForExit() == 0, "\(worker.errors)")
-      let files = try FileManager.default.contentsOfDirectory(atPath: cache.appending(path: "datasets").path)
-      #expect(files.count { $0.hasSuffix(".images") } == 1, "\(files)")
+      #expect(worker.errors.matches(of: /downloading \d+ bytes/).count == 1, "\(worker.errors)")
+      #expect(try FileManager.default.contentsOfDirectory(atPath: cache.path) == [])
       let digests = Set(try sandbox.results().values.map { $0["image_digest"] })
       #expect(try sandbox.results().count == 4 && digests.count == 1)
     }

@@ -95,6 +95,13 @@ class StudyTests(unittest.TestCase):
         self.assertEqual(set(zip(images.file, images["class"], images.patient)), set(table.itertuples(index=False)))
         self.assertIn("'-ve", pathlib.Path("signed/images.csv").read_text())
 
+    def test_best_model_is_not_used_once_it_has_lost_on_external_images(self):
+        objections = [{"experiments": ["scans"], "text": "“a” is worse than “b” on “clinic”"}]
+        best = heatsweep.Configuration.chosen_by({"experiment": "scans"}, objections, pathlib.Path("absent"), None)
+        for call in (lambda: best.export("model.onnx"), lambda: best.predict("scan.png")):
+            with self.assertRaisesRegex(heatsweep.Error, "on “clinic”; choose a model with `arm`"):
+                call()
+
     def test_arrays_give_the_model_of_the_same_files(self):
         pathlib.Path("masks").mkdir()
         for row, mask in enumerate(MASKS):

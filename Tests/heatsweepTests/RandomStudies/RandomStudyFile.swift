@@ -49,6 +49,7 @@ struct RandomStudyFile {
     arms = ["first", "second"].prefix(count).map { drawArm(named: $0, isAlone: count == 1) }
     drawExperiment()
     drawStudy()
+    if count == 2, study["comparisons"] == nil, seed.isMultiple(of: 5) { experiment["retired_arms"] = "[second]" }
   }
 
   /// Returns whether a field makes the checkpoints of all trials hold another copy of the weights, and this copy is

@@ -19,6 +19,8 @@ extension StudyDirectory {
         try require(!report().objections.isEmpty, "`predict` has no model")
         continue
       }
+      let isOnlyOne = experiment.mainReference.included.isEmpty
+      try require(!experiment.settings.isRetired(used) || isOnlyOne, "\(used.name) is used, although it is retired")
       try require(!isContested, "\(used.name) is used unasked, although it is worse on external images")
       let set = experiment.testSets[0]
       let verdict = experiment.verdicts(on: set).first { $0.arm.name == used.name }?.verdict

@@ -35,24 +35,27 @@ struct LabelList {
     // If no cell is known to be a list, a wanted label within a longer text may be an item of one.
     let hasLists = !used.isEmpty || cells.contains { Self.items(ofPythonList: $0) != nil }
     let marks = Self.punctuation + (policy.names.isEmpty ? "\n" : "\n&:")
-    let possible = likely + marks + (hasLists || policy.names.isEmpty ? "" : " ")
+    let phrases = hasLists ? [] : policy.names.map { " \($0.lowercased()) " }
     let wanted = named + (policy.names.isEmpty ? items.filter(MultiLabel.isFinding(label:)) : [])
     let keys = Set(wanted.map(MultiLabel.spellingKey))
     let list = items.sorted().first { item in
-      // A label may have spaces of its own.
-      let parts = [possible, possible.filter { $0 != " " }].flatMap { Self.items(of: item, separators: $0) }
-      guard Set(parts) != [item], !item.isEmpty, MultiLabel.label(spelled: item, among: named) == nil else {
-        return false
+      guard !item.isEmpty, MultiLabel.label(spelled: item, among: named) == nil else { return false }
+      if MultiLabel.isFinding(label: item), phrases.contains(where: { " \(item.lowercased()) ".contains($0) }) {
+        return true
       }
-      return parts.filter { $0 != item }.map(MultiLabel.spellingKey).contains(where: keys.contains)
+      let parts = Self.items(of: item, separators: likely + marks)
+      guard parts != [item] else { return false }
+      return parts.map(MultiLabel.spellingKey).contains(where: keys.contains)
         || policy.names.isEmpty && item.contains(where: likely.contains)
     }
     guard let list else { return nil }
     let found = likely + marks.filter { list.contains($0) }
     let all = String(Array(used + (found.isEmpty ? " " : found)).uniqued()).replacing("\n", with: "\\n")
     let name = YAMLText.scalar(list).safeForLine
+    let splitsLabel = all.contains(" ") && policy.names.contains { $0.contains(" ") }
+    let fix = splitsLabel ? "put `|` between them" : #"set `label_separator: "\#(all)"` in `data`"#
     let text: DatasetMessage = """
-      \(quoted(list)) may list several labels. If so, set `label_separator: "\(all)"` in `data`. If it is one label, \
+      \(quoted(list)) may list several labels. If so, \(fix). If it is one label, \
       set `label_aliases: {\(name): \(name)}`.
       """
     return ManifestNote(text, kind: .contradiction)

@@ -78,12 +78,13 @@ package struct LabelPolicy: Codable, Sendable, Equatable {
 
   /// Reads a mapping with only the fields that say what the labels in a table mean.
   package init(rules field: DocumentField) throws {
+    separators = ""
     try readRules(field.fields(known: ["label_separator", "label_values", "label_aliases", "disputed_labels"]))
   }
 
   /// Takes over what other rules state.
   package mutating func adopt(_ rules: LabelPolicy) {
-    if rules.separators != Self().separators { separators = rules.separators }
+    if !rules.separators.isEmpty { separators = rules.separators }
     values.merge(rules.values) { $1 }
     aliases.merge(rules.aliases) { $1 }
     disputed = rules.disputed ?? disputed

@@ -140,7 +140,7 @@ struct TableJoin {
   /// Returns a note if rows apply to several files. IDs may repeat across folders, so that the matches may be wrong.
   private func notes(onSharedRowsOf records: [ImageRecord]) -> [ManifestNote] {
     // If the paths have the patients, it is normal that a row describes all images of a patient.
-    guard !layout.pathFields.contains(FieldName.patient) else { return [] }
+    guard !layout.pathFields.contains(where: { $0.lowercased() == FieldName.patient }) else { return [] }
     let byLine = Dictionary(grouping: records.filter { !$0.rows.isEmpty }) { $0.rows[0].location }
     let shared = byLine.filter { $0.value.count > 1 }
     guard let sharing = shared.min(by: { $0.key < $1.key })?.value else { return [] }

@@ -80,8 +80,11 @@ package struct ImageList {
     try findPatients(dataset.patients, dataset.headerPatients, preprocessing, location: dataset.path)
     guard dataset.headerPatients != nil else { return }
     let doubt = manifest.notes(ofKinds: .contradiction).first
-    let place = " For a test set, give that line in --label-rules, or in `label_rules` of `external`"
-    obstacle = doubt.map { $0.text + (preprocessing.settings.labelPolicy == nil ? "" : place) }
+    let place = """
+       A test set has no `data`: give fields about labels in --label-rules or in `label_rules` of `external`, patterns \
+      in --images, or correct its files
+      """
+    obstacle = doubt.map { $0.text + place }
     // Headers that meant nothing in the study may mean nothing here.
     let trustsHeaders = preprocessing.settings.headerPatients != .ignored
     func isUnknown(_ entry: ManifestEntry) -> Bool {

@@ -76,7 +76,7 @@ package struct CenterValues: Sendable {
     // A gain changes both. A lesion changes only the span, and an offset only the unit.
     let shareUnit =
       mayShareUnit && min(spread { log($0.unit) }, spread { log($0.span) }) <= log(maxGain)
-      && min(spreadOfClasses(\.unit), spreadOfClasses(\.span)) <= maxClassGain
+      && (min(spreadOfClasses(\.unit), spreadOfClasses(\.span)) <= maxClassGain || !unitsAreGains(files))
     guard shareUnit || unitsAreGains(files) else { return nil }
     let usualSpan = files.map(\.span).sorted()[files.count / 2]
     if shareUnit, spread(of: { $0.base + $0.unit }) > maxOffset * usualSpan { return nil }
