@@ -57,7 +57,7 @@ import TrialTestKit
 
   @Test(arguments: [
     ("trials_per_arm: 3", "trials_per_arm: 300"), ("seed: 7", "seed: 7\nfinal_trials: 2"),
-    ("scenario: tag", "scenario: tag\n    retired_arms: [b]"),
+    ("scenario: size", "scenario: size\n    retired_arms: [b]"),
     ("seed: 7", "seed: 7\nmax_time: {trial: 1 h}"), ("      - name: b", "      - name: c\n      - name: b"),
     ("experiments:", "experiments:\n  - {name: new, scenario: edge, arms: [{name: a}]}"),
     ("batch_size: 8", "batch_size: [4, 8]"), ("weight: 0.5", "weight: [0.5, 1]"),

@@ -6,10 +6,10 @@ import pandas as pd
 COUNT = 48
 
 
-def scans():
+def scans(seed=0):
     """Images of 28 x 32 pixels whose class is their brightness, their masks, and a table with two rows per patient."""
     labels = np.arange(COUNT) // 2 % 2
-    images = (np.random.default_rng(0).integers(0, 150, (COUNT, 28, 32)) + 60 * labels[:, None, None]).astype(np.uint8)
+    images = (np.random.default_rng(seed).integers(0, 150, (COUNT, 28, 32)) + 60 * labels[:, None, None]).astype(np.uint8)
     masks = np.zeros(images.shape, bool)
     masks[:, 8:20, 8:20] = True
     table = pd.DataFrame({"label": labels, "patient": [f"{row // 2:03}" for row in range(COUNT)]})

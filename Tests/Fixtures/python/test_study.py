@@ -67,17 +67,17 @@ class StudyTests(unittest.TestCase):
     def test_data_frames_become_external_test_sets(self):
         later = heatsweep.run(study(DATA), "later", workers=1)
         table = TABLE.assign(patient=range(200, 200 + COUNT))
-        pathlib.Path("turned").mkdir()
-        for row, image in enumerate(IMAGES):
-            Image.fromarray(image[:, ::-1] // 2).save(f"turned/{row}.png")
-        later.test(table.assign(image=list(IMAGES[:, ::-1])), name="clinic")
-        later.test(table.assign(image=[f"turned/{row}.png" for row in range(COUNT)], patient=table.patient + 900))
+        pathlib.Path("others").mkdir()
+        for row, image in enumerate(scans(seed=1)[0]):
+            Image.fromarray(image).save(f"others/{row}.png")
+        later.test(table.assign(image=list(scans(seed=2)[0])), name="clinic")
+        later.test(table.assign(image=[f"others/{row}.png" for row in range(COUNT)], patient=table.patient + 900))
         self.assertEqual({"internal", "clinic", "external"}, set(later.images.test_set))
         with self.assertRaisesRegex(heatsweep.Error, "images, row 0"):
             later.test(table.assign(image="absent.png"), name="absent")
         with self.assertRaisesRegex(ValueError, "name: expected"):
             later.test(table, name="../outside")
-        unnamed = table.drop(columns="patient").assign(image=list(IMAGES[:, :, ::-1]))
+        unnamed = table.drop(columns="patient").assign(image=list(scans(seed=3)[0]))
         with self.assertRaisesRegex(heatsweep.Error, 'are not stated.*`patients="none"`'):
             later.test(unnamed, name="unnamed")
         later.test(unnamed, name="unnamed", patients="none", ignore_dicom_patients=True)

@@ -39,7 +39,7 @@ def setUpModule():
     shutil.copytree("grown", "tested")
     for row, label in enumerate(table.label[:8]):
         os.makedirs(f"external/{label}", exist_ok=True)
-        np.save(f"external/{label}/{row}.npy", images[row, ::-1])
+        np.save(f"external/{label}/{row}.npy", scans(seed=1)[0][row])
     subprocess.run(["heatsweep", "test", "tested", "external", "--patients", "none"], check=True)
 
 

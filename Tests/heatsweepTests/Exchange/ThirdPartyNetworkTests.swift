@@ -212,7 +212,7 @@ extension EndToEndTests {
       #expect(run.output.contains("is not shown to rely") != readsBackground, "\(run.output)")
       let sections = page.matches(of: /<section id="(\w+)"/).map { String($0.1) }
       #expect(sections == ["concepts", "confusion", "heatmaps", "swap", "notes", "next"])
-      #expect(page.contains(readsBackground ? "heatsweep run FOLDER" : "add the missing tests"))
+      #expect(page.contains(readsBackground ? "heatsweep run FOLDER" : "the missing tests"))
       #expect(page.contains("The search for concepts (which needs DINOv2) has not run."))
     }
   }

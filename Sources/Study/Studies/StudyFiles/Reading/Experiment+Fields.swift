@@ -128,7 +128,8 @@ extension Experiment {
         "no arm of `\(name)` searches; give a setting a range or a `{choice: [...]}`, or use `trials_per_arm`")
     }
     for item in try fields["retired_arms"]?.items(expected: "names of arms") ?? [] {
-      let name = try item.choice(among: arms.flatMap { [$0.name, $0.baseName] }.filter { !$0.isEmpty }.uniqued())
+      let names = arms.flatMap { [$0.name, $0.baseName] }.filter { !$0.isEmpty }.uniqued()
+      let name = try item.choice(among: names, expected: "an arm of the experiment")
       if [arms[0].name, arms[0].baseName].contains(name) {
         throw item.error("the first arm cannot be retired; remove it")
       }
