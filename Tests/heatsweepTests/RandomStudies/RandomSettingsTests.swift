@@ -57,6 +57,7 @@ private struct StudyVariants {
     file.study["comparisons"] = nil
     file.study["published"] = nil
     file.experiment["final_trials"] = nil
+    file.experiment["retired_arms"] = nil
     try file.write(to: sandbox.root)
     // The less an arm says, the more defaults it has.
     let plain: [YAMLFields] = [

@@ -345,6 +345,8 @@ final class RandomStudyRun {
   private func writeEquivalentStudy() throws {
     let experiment = try StudyDirectory(sandbox.output).study.fullExperiments[0]
     var equivalent = file
+    // The first arm cannot be retired.
+    equivalent.experiment["retired_arms"] = nil
     equivalent.arms = try file.arms.reversed().map { arm in
       let defaults = try experiment.unwrittenDefaults(of: arm, inheriting: file.study)
       return defaults.names.reduce(arm) { $0.setting($1, to: defaults[$1]) }
