@@ -1,6 +1,6 @@
 import Foundation
 
-/// A bright or dark spot of an image. Its code describes its surroundings, and stays nearly the same if the image is
+/// A bright or dark spot of an image. Its code describes its neighborhood, and stays nearly the same if the image is
 /// shifted, rotated, mirrored or magnified.
 struct Landmark: Sendable {
   typealias Code = SIMD2<UInt64>
@@ -8,7 +8,7 @@ struct Landmark: Sendable {
   /// The sides to which an image is reduced, to find spots of several sizes.
   private static let sides: [Float] = [88, 72, 59, 48, 40, 33]
 
-  /// The radius of the surroundings, in pixels of a reduced image.
+  /// The radius of the neighborhood, in pixels of a reduced image.
   private static let radius: Float = 9
 
   /// The pixels of a reduced image per landmark.
