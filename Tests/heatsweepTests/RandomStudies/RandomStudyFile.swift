@@ -151,7 +151,8 @@ struct RandomStudyFile {
     var fields: YAMLFields = [:]
     let values: KeyValuePairs = [
       "flip": ["horizontal", "vertical", "[horizontal, vertical]"], "shift": ["0.2", "0.5"], "rotation": ["20", "180"],
-      "noise": ["0.1"], "crop": ["0.3", "1"], "brightness": ["0.4"], "contrast": ["1"],
+      "noise": ["0.1"], "crop": ["0.3", "1"], "brightness": ["0.4"], "contrast": ["1"], "color": ["1"],
+      "hue": ["0.5"], "sharpness": ["1"], "compression": ["1"],
     ]
     draw.some(of: values, 0.5, into: &fields)
     augmentations.append(fields)

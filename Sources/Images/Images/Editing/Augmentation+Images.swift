@@ -1,3 +1,4 @@
+import Foundation
 import Randomness
 
 // This extension is not in `Studies`, since the fast build does not optimize that module.
@@ -17,8 +18,39 @@ extension Augmentation {
     let transform = GeometricTransform(self, height: format.height, width: format.width, using: &generator)
     var pixels = transform.transformedPixels(dataset.pixels(of: index, channels: format.channels))
     jitter(&pixels, channels: format.channels, using: &generator)
+    if color > 0, format.channels == 3 {
+      let tint = SIMD3((0..<3).map { _ in log(1 + color * generator.uniform(in: -1.0...1)) })
+      pixels = EditableProperty.color.edit(pixels, format: format, by: 1, tint: tint, using: &generator)
+    }
+    if hue > 0, format.channels == 3 { Self.rotateHue(of: &pixels, by: hue * generator.uniform(in: -1.0...1)) }
+    if sharpness > 0 {
+      let blur = sharpness * generator.uniform(in: -1.0...1)
+      pixels = EditableProperty.sharpness.edit(pixels, format: format, by: blur, using: &generator)
+    }
     if noise > 0 { addNoise(to: &pixels, using: &generator) }
+    if compression > 0 {
+      let loss = compression * generator.uniform()
+      pixels = EditableProperty.compression.edit(pixels, format: format, by: loss / (1 - loss), using: &generator)
+    }
     return pixels.repeatingEach(channels / format.channels)
+  }
+
+  /// Rotates the hue of color pixels by a fraction of the circle, and keeps their saturation and value (HSV).
+  package static func rotateHue(of pixels: inout [Float], by fraction: Double) {
+    for start in stride(from: 0, to: pixels.count, by: 3) {
+      let (red, green, blue) = (pixels[start], pixels[start + 1], pixels[start + 2])
+      let value = max(red, green, blue)
+      let chroma = value - min(red, green, blue)
+      guard chroma > 0 else { continue }
+      let (sector, lead): (Float, Float) =
+        value == red ? (0, green - blue) : value == green ? (2, blue - red) : (4, red - green)
+      for channel in 0..<3 {
+        // The distance on the circle from the channel's own hue, in sixths.
+        let turn = (sector + lead / chroma - Float(2 * channel)) / 6 + Float(fraction)
+        let distance = 6 * abs(turn - turn.rounded())
+        pixels[start + channel] = value - chroma * min(max(distance - 1, 0), 1)
+      }
+    }
   }
 
   /// Changes the brightness and the contrast in a random order. The first blends with black, and the second with the

@@ -27,6 +27,18 @@ package struct Augmentation: Codable, Sendable, Equatable {
   /// The same for the contrast.
   package var contrast = 0.0
 
+  /// The maximum relative change of each color channel, 0...1.
+  @OmittedIfZero package var color = 0.0
+
+  /// The maximum rotation of the hue as a fraction of the color circle, 0...0.5, as in torchvision's `ColorJitter`.
+  @OmittedIfZero package var hue = 0.0
+
+  /// The maximum variance in pixels of a Gaussian blur, or of the blur of an unsharp mask, 0...1.
+  @OmittedIfZero package var sharpness = 0.0
+
+  /// The maximum loss of JPEG quality, 0...1: with 0.7, the quality is from 30 to 100.
+  @OmittedIfZero package var compression = 0.0
+
   package init() {}
 
   /// Whether any image may be changed. Otherwise, there is no augmentation.

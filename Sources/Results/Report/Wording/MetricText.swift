@@ -100,6 +100,10 @@ extension Augmentation {
       crop > 0 ? "random resized crops that remove up to \(NumberText.shortPercent(crop)) of the area" : nil,
       brightness > 0 ? "brightness changes up to \(NumberText.shortPercent(brightness))" : nil,
       contrast > 0 ? "contrast changes up to \(NumberText.shortPercent(contrast))" : nil,
+      color > 0 ? "color changes up to \(NumberText.shortPercent(color))" : nil,
+      hue > 0 ? "hue rotations up to \(NumberText.short(360 * hue))°" : nil,
+      sharpness > 0 ? "sharpness changes up to \(NumberText.shortPercent(sharpness))" : nil,
+      compression > 0 ? "JPEG compression down to quality \(NumberText.short(100 * (1 - compression)))" : nil,
     ].compactMap { $0 }
     return transforms.isEmpty ? "no augmentation" : "augmentation by \(transforms.joined(separator: ", "))"
   }

@@ -88,6 +88,10 @@ extension ArmSetting {
         .number("augmentation.crop") { $0.augmentation.crop },
         .number("augmentation.brightness") { $0.augmentation.brightness },
         .number("augmentation.contrast") { $0.augmentation.contrast },
+        .number("augmentation.color") { $0.augmentation.color },
+        .number("augmentation.hue") { $0.augmentation.hue },
+        .number("augmentation.sharpness") { $0.augmentation.sharpness },
+        .number("augmentation.compression") { $0.augmentation.compression },
       ],
       numericSettings: [
         NumericSetting("augmentation.shift", \.augmentation.shift, in: StudyLimits.shift),
@@ -96,6 +100,10 @@ extension ArmSetting {
         NumericSetting("augmentation.crop", \.augmentation.crop, in: StudyLimits.fraction),
         NumericSetting("augmentation.brightness", \.augmentation.brightness, in: StudyLimits.fraction),
         NumericSetting("augmentation.contrast", \.augmentation.contrast, in: StudyLimits.fraction),
+        NumericSetting("augmentation.color", \.augmentation.color, in: StudyLimits.fraction),
+        NumericSetting("augmentation.hue", \.augmentation.hue, in: StudyLimits.hue),
+        NumericSetting("augmentation.sharpness", \.augmentation.sharpness, in: StudyLimits.fraction),
+        NumericSetting("augmentation.compression", \.augmentation.compression, in: StudyLimits.fraction),
       ], parsedBy: { try Augmentation($0) }),
   ]
 

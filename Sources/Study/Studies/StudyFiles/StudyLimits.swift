@@ -13,6 +13,9 @@ enum StudyLimits {
   /// The learning rates with which training in single precision makes progress.
   static let learningRate = 1e-12...10.0
 
+  /// The range of the maximum rotation of the hue, as a fraction of the color circle.
+  static let hue = 0...0.5
+
   /// The range of the maximum shift, as a fraction of an image's side.
   static let shift = 0...0.5
 

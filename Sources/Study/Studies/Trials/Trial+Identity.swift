@@ -93,6 +93,8 @@ extension Augmentation {
     [
       "flip": flips.map(\.rawValue), "shift": shift.unless(0), "rotation": rotation.unless(0), "noise": noise.unless(0),
       "crop": crop.unless(0), "brightness": brightness.unless(0), "contrast": contrast.unless(0),
+      "color": color.unless(0), "hue": hue.unless(0), "sharpness": sharpness.unless(0),
+      "compression": compression.unless(0),
     ]
   }
 }

@@ -28,6 +28,22 @@ extension Augmentation {
       $0.brightness = try $1.number(in: StudyLimits.fraction)
     },
     Setting("contrast", "The same for the contrast.") { $0.contrast = try $1.number(in: StudyLimits.fraction) },
+    Setting("color", "The same for red, green and blue, each on its own. Gray images stay gray.") {
+      $0.color = try $1.number(in: StudyLimits.fraction)
+    },
+    Setting("hue", "The maximum rotation as a fraction of the color circle, 0 to 0.5, as in `ColorJitter`.") {
+      $0.hue = try $1.number(in: StudyLimits.hue)
+    },
+    Setting(
+      "sharpness",
+      """
+      The maximum strength of blurring or sharpening, 0 to 1. `1` ranges from a Gaussian blur of one pixel to an \
+      unsharp mask of 100 % with that blur.
+      """
+    ) { $0.sharpness = try $1.number(in: StudyLimits.fraction) },
+    Setting("compression", "The maximum loss of JPEG quality, 0 to 1. With `0.7`, the quality is from 30 to 100.") {
+      $0.compression = try $1.number(in: StudyLimits.fraction)
+    },
   ]
 
   package static let fields = settings.map(\.definition)
