@@ -102,8 +102,8 @@ let training = group(
     .target(
       name: "Evaluation",
       dependencies: [
-        "Attribution", "Datasets", "Demos", "Images", "Kernels", "Mitigations", "Models", "Parallelism", "Randomness",
-        "Statistics",
+        "Attribution", "Datasets", "Demos", "Documents", "Images", "Kernels", "Mitigations", "Models", "Parallelism",
+        "Randomness", "Statistics",
       ]),
     .target(
       name: "Training",
@@ -115,8 +115,9 @@ let training = group(
     .target(
       name: "Masking",
       dependencies: [
-        "Autodiff", "DatasetSources", "Datasets", "Documents", "Files", "Images", "Kernels", "Mitigations", "Models",
-        "Networks", "PixelProcessing", "Randomness", "Statistics", "Studies", "Training",
+        "Autodiff", "DatasetSources", "Datasets", "Documents", "Evaluation", "Files", "Images", "Kernels",
+        "Mitigations", "Models", "Networks", "Parallelism", "PixelProcessing", "Processes", "Randomness", "Statistics",
+        "Studies", "Training",
       ]),
   ])
 
@@ -149,7 +150,8 @@ let sweep = group(
         "Attribution", "COneDNN", "Cluster", "Conclusions", "Coordination", "Dashboard", "DatasetSources", "Datasets",
         "Documents", "Evaluation", "Files", "Images", "Kernels", "Launchers", "Models", "Networks", "Parallelism",
         "Processes", "PyTorch",
-        "Report", "SQLite", "Search", "Studies", "Terminal", "Training", "TrialResults", "ZeroMQ", logging,
+        "Report", "SQLite", "Search", "Statistics", "Studies", "Terminal", "Training", "TrialResults", "ZeroMQ",
+        logging,
       ]),
   ])
 

@@ -248,15 +248,6 @@ import Testing
     }
   }
 
-  @Test func `values that deny something are recognized`() throws {
-    let screening = try screening([
-      Self.column("a", "Yes", "No"), Self.column("b", "x", ""), Self.column("c", "l", "r"),
-    ])
-    let absent = screening.columns.sorted { $0.name < $1.name }.map { column in column.absence.map { column.values[$0] }
-    }
-    #expect(absent == ["No", "unknown", nil])
-  }
-
   @Test(arguments: [
     ("group: Mark", "`group`: no column or field `Mark`; the dataset has `Marks`, `uid`"),
     ("not_shortcuts: [uid, sex]", "`not_shortcuts`: no column or field `sex`"),

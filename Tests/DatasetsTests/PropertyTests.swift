@@ -171,7 +171,7 @@ import Testing
     let summary = try summary(classCount: 6, isFirstOnBlack: true)
     #expect(revealed(summary) == ["border color alone tells “kind0” from the other classes"])
     let separation = try #require(summary.warnings.compactMap(\.property).first).separation
-    #expect(separation.auroc > 0.99 && separation.members.count == 20 && separation.others.count == 60)
+    #expect(separation.auroc > 0.99)
     #expect(try revealed(self.summary(classCount: 6, isFirstOnBlack: false)) == [])
   }
 

@@ -43,9 +43,9 @@ import Testing
     let kinds = counts.enumerated().flatMap { repeatElement($0, count: $1) }
     var test = images(classes: kinds.map { $0 / 2 })
     test.setPatients(kinds.indices.map { $0 / imagesPerPatient }, names: nil)
-    let record = ConceptRecord(
-      experiment: "", origin: "", concepts: concepts(kinds.map { UInt8($0 % 2) }), profiles: [], tests: [test])
-    let contrast = record.contrast(of: [1])
+    let agreement = concepts(kinds.map { UInt8($0 % 2) }).selecting([1]).agreement(
+      at: test.positions, with: test.classIndices)
+    let contrast = [TestFold(test)].contrast(by: [agreement])
     return [contrast?.misleading[0].count, contrast?.agreeing?[0].count]
   }
 

@@ -29,7 +29,7 @@ import TrialResults
     let column = try #require(report.experiment.columns.first)
     #expect(
       column.cells.map(\.patientCount) == [120, 40, 40, 120] && column.cells.map(\.imageCount) == [240, 80, 80, 240])
-    #expect(report.shortcuts.map(\.column) == ["Marks"] && report.shortcuts.map(\.arms) == [["arm0"]])
+    #expect(report.followed == ["arm0: Marks"])
 
     // Each image counts once, whatever its fold, and both classes have the same weight.
     let accuracies = ["arm0", "arm1"].map { arm in column.cells.map { $0.accuracies[arm] ?? .nan } }
@@ -39,13 +39,13 @@ import TrialResults
     let pooled: Double = (3 * (plain[0] + plain[3]) + plain[1] + plain[2]) / 8
     #expect(abs(pooled - Double(outcomes.count { $0 }) / Double(outcomes.count)) < 1e-9)
     let difference: Double = (plain[0] - plain[1] + plain[3] - plain[2]) / 2
-    #expect(abs(column.effects[0].difference - difference) < 1e-9)
+    #expect(abs(try #require(report.followings[0].cues[0].test.accuracy).size - difference) < 1e-9)
     let gain = try #require(adjusted.min()) - #require(plain.min())
     #expect(
       report.differences[0].metric == Metric(.worstGroupAccuracy))
     // Each seed has its own worst group, whereas folds are pooled.
     #expect(abs(report.task.verdicts[0].gain - gain) < (foldCount == nil ? 0.01 : 1e-9))
-    #expect(report.findingKinds == [.shortcut, .comparison] && report.verdicts == [.better])
+    #expect(report.findingKinds == [.follows, .comparison] && report.verdicts == [.better])
     #expect(report.choice?.arm == "arm1" && report.nextStep == .testExternally)
   }
 
@@ -54,8 +54,8 @@ import TrialResults
     let column = try #require(report.experiment.columns.first)
     func percent(_ value: Double?) -> String { String(format: "%.1f", 100 * (value ?? .nan)) }
     let page = try report.pageText().filter { !$0.isWhitespace }
-    let effect = column.effects[0]
-    #expect(page.contains("Marksarm0\(effect.value)+\(percent(effect.difference))"))
+    let fraction = try #require(report.experiment.reliances["arm0"]?.first?.real?.fraction.value)
+    #expect(page.contains("arm0thecolumn“Marks”\(Int((100 * fraction).rounded()))%"))
     // The two small groups are those in which the mark misleads.
     for cell in column.cells where cell.imageCount == 80 {
       let accuracies = ["arm0", "arm1"].map { "\(percent(cell.accuracies[$0]))%" }.joined()
@@ -65,8 +65,7 @@ import TrialResults
     let summary = try #require(JSONSerialization.jsonObject(with: report.summaryJSON()) as? [String: Any])
     let stored = try #require((summary["columns"] as? [[String: Any]])?.first)
     #expect((stored["cells"] as? [[String: Any]])?.compactMap { $0["image_count"] as? Int } == [240, 80, 80, 240])
-    let difference = try #require((stored["effects"] as? [[String: Any]])?.first?["difference"] as? Double)
-    #expect(stored["name"] as? String == "Marks" && abs(difference - effect.difference) < 1e-6)
+    #expect(stored["name"] as? String == "Marks")
   }
 
   @Test func `group that no model follows counts in the score, but not in the verdict`() {
@@ -74,7 +73,7 @@ import TrialResults
     shape.skills = [2, 4]
     shape.markEffects = [0, 0]
     let report = PatientStudy(shape).report()
-    #expect(report.shortcuts.isEmpty && report.experiment.worstCaseMetrics == [Metric(.worstGroupAccuracy)])
+    #expect(report.followed.isEmpty && report.experiment.worstCaseMetrics == [Metric(.worstGroupAccuracy)])
     #expect(report.differences[0].metric.quantity == .auroc && report.verdicts == [.better])
   }
 
@@ -85,11 +84,11 @@ import TrialResults
 
     var study = PatientStudy(.init(skills: [3, 2.2], trials: 3, hasMasks: false))
     for index in 0..<3 {
-      study.records[index].result?.test?.predictedClasses = (0..<300).map(color)
+      study.records[index].result?.test?.decide((0..<300).map(color))
     }
     study.addColumn("color", kind: kind, isGroup: isGroup, value: color)
     let report = study.report()
-    #expect(report.shortcuts.map(\.column) == ["color"])
+    #expect(report.followed == ["arm0: color"])
     #expect(report.choice?.arm == (isGroup ? "arm1" : "arm0") && report.advisedArms == (isGroup ? ["arm1"] : []))
     #expect(report.experiment.selectionMetric == Metric(isGroup ? .selectionScore : .balancedAccuracy))
   }
@@ -99,18 +98,18 @@ import TrialResults
   func `166 of 167 against 1 of 6 is a shortcut`(foundCount: Int, isShortcut: Bool) throws {
     var study = PatientStudy(.init(skills: [4], trials: 1, patientCount: 346, hasMasks: false))
     study.addColumn("borders", kind: .property) { $0 < 12 ? 0 : $0 % 2 }
-    study.records[0].result?.test?.predictedClasses = (0..<346).map { (foundCount...6).contains($0 / 2) ? 0 : $0 % 2 }
+    study.records[0].result?.test?.decide((0..<346).map { (foundCount...6).contains($0 / 2) ? 0 : $0 % 2 })
     let report = study.report()
-    #expect(report.findingKinds == (isShortcut ? [.shortcut, .result] : [.result]))
+    #expect(report.findingKinds == (isShortcut ? [.follows, .result] : [.result]))
     guard isShortcut else { return }
     let cells = report.experiment.columns[0].cells.filter { $0.className == "malignant" }
     #expect(cells.map(\.imageCount) == [6, 167] && cells.map { $0.accuracies["arm0"] } == [1.0 / 6, 166.0 / 167])
-    #expect(report.shortcuts.map(\.evidence) == [.column(name: "borders", high: cells[1], low: cells[0])])
+    #expect(report.followed == ["arm0: borders"] && report.finding.contains("1 of 6"), "\(report.finding)")
   }
 
   @Test func `without an adjusted arm, the next step says how to add one`() {
     let report = PatientStudy(.init(skills: [2], foldCount: 5, markEffects: [4])).report()
-    #expect(report.nextStep == .adjust(column: "Marks", isGroup: false))
+    #expect(report.nextStep == .ignore(["Marks"]))
   }
 
   @Test func `copy of the label and sites with their own models are not tested`() throws {
@@ -121,14 +120,14 @@ import TrialResults
     let report = study.report()
     let columns = report.experiment.columns
     #expect(report.experiment.labelCopies == ["dx"] && columns.map(\.column.name) == ["Marks", "typo", "site"])
-    #expect(columns.first?.effects.count == 1 && columns.last?.effects.count == 0)
-    #expect(report.shortcuts.isEmpty && report.nextStep == .testExternally)
+    #expect(report.experiment.reliances["arm0"]?.filter { $0.real != nil }.map(\.cue.name) == ["Marks"])
+    #expect(report.followed.isEmpty && report.nextStep == .testExternally)
   }
 
-  @Test func `value that speaks for a class is followed if it makes models predict the other`() throws {
-    let report = PatientStudy(.init(skills: [2], markEffects: [-3])).report()
-    let effect = try #require(report.experiment.columns.first?.effects.first)
-    #expect(effect.isSignificant && effect.difference < -0.3)
+  @Test func `value that makes models predict the other class has a negative fraction`() throws {
+    let report = PatientStudy(.init(skills: [5], markEffects: [-3])).report()
+    let test = try #require(report.experiment.reliances["arm0"]?.first?.real)
+    #expect(test.p < 0.05 && test.fraction.interval?.upper ?? 0 < 0 && report.followed.isEmpty)
   }
 
   @Test func `images without a group are not the worst group`() throws {
@@ -173,7 +172,7 @@ import TrialResults
       ImageColumn(name: "Marks", kind: .category, values: ["No", "Yes"], indices: [7])
     ]
     let report = study.report()
-    #expect(report.experiment.columns.isEmpty && report.shortcuts.isEmpty)
+    #expect(report.experiment.columns.isEmpty && report.followed.isEmpty)
     _ = try report.pageText()
   }
 
@@ -187,13 +186,13 @@ import TrialResults
     }
     study.datasets.append(DatasetRecord(experiment: "clean", folds: study.datasets[0].folds))
     let report = study.report()
-    #expect(report.conclusions.map { FindingKind($0.findings[0]) } == [.result, .shortcut])
+    #expect(report.conclusions.map { FindingKind($0.findings[0]) } == [.result, .follows])
     #expect(report.warningKinds == [.finding, .untested])
   }
 
   @Test func `adjusted arm that makes the groups worse is not chosen`() {
     let report = PatientStudy(.init(skills: [3, 0], markEffects: [1.5, 0], hasAdjustedArm: true)).report()
-    #expect(report.shortcuts.map(\.column) == ["Marks"] && report.choice?.arm == "arm0")
+    #expect(report.followed == ["arm0: Marks"] && report.choice?.arm == "arm0")
   }
 
   /// Returns a study of birds: its classes and values are numbers, and its images have no patients.

@@ -1,3 +1,4 @@
+import Attribution
 import Conclusions
 import Evaluation
 import Foundation
@@ -5,6 +6,7 @@ import Mitigations
 import Randomness
 import Report
 import Statistics
+import Studies
 import StudyTestKit
 import TestKit
 import Testing
@@ -25,7 +27,7 @@ import Testing
       .generalizationGap: findings.contains { if case .generalizationGap = $0 { true } else { false } }
     ]
     if study.design.testsReliance || study.design.groupAgreement != nil {
-      claims[.shortcut] = task.experiments.contains { !$0.shortcuts.isEmpty }
+      claims[.shortcut] = task.experiments.contains { $0.shortcut != nil || !$0.followedCues.isEmpty }
     }
     if study.design.armCount > 1 {
       claims[.armsDiffer] = report.comparisons.contains { [.better, .worse].contains($0.verdict) }
@@ -64,7 +66,7 @@ import Testing
     }
   }
 
-  private func followed(in study: NullStudy) -> [Following] { study.report.analysis.experiments.flatMap(\.followings) }
+  private func followed(in study: NullStudy) -> [Cue] { study.report.analysis.experiments.flatMap(\.followedCues) }
 
   @Test func `model is rarely said to follow concepts that only go with the class, or the framing`() {
     let studies = (0..<(isThorough ? 2000 : 120)).map { seed in
@@ -87,15 +89,58 @@ import Testing
     design.hasFolds = hasFolds
     design.armCount = 1
     let study = NullStudy(design, seed: 1, conceptEffect: 4)
-    #expect(followed(in: study).map(\.concepts) == [[1]])
-    #expect(study.report.finding.hasPrefix("“arm0” follows concept 1. It gets"), "\(study.report.finding)")
+    #expect(study.report.followed == ["arm0: concept_1"])
+    #expect(study.report.finding.hasPrefix("“arm0” follows concept 1"), "\(study.report.finding)")
   }
 
-  @Test(arguments: [false, true]) func `concepts that were not tested get no all-clear`(areTested: Bool) {
+  /// Returns whether the accuracy falls by over 10 points where the first concept misleads, significantly among nine
+  /// tests, on real images or, if these are too few, on edited ones. That was the rule of version 5.0.
+  private func followsByAccuracy(_ arm: ArmAnalysis) -> Bool {
+    let real = [Quantity.agreeing, .misleading].map { arm.scores(of: Metric($0)).mean(testCount: 9) }
+    let drop =
+      Drop(from: real[0], to: real[1])
+      ?? Drop(pairing: arm.scores(of: Metric(.pasteControl)), with: arm.scores(of: Metric(.pasted)), testCount: 9)
+    return drop?.size ?? 0 > Drop.tolerance && drop?.interval?.lower ?? 0 > 0
+  }
+
+  @Test(arguments: [1.0, 2, 4]) func `concept that a model uses is found more often than by its accuracy`(
+    effect: Double
+  ) {
+    let count = isThorough ? 300 : 30
+    func isSuitable(_ design: NullDesign) -> Bool {
+      guard design.classCount == 2, design.labelCount == 1, design.armCount > 1 else { return false }
+      return design.balancedCount >= 40 && !design.hasTiles
+    }
+    let designs = (0...).lazy.map(NullDesign.init).filter(isSuitable)
+    let found = zip(0..<count, designs).map { seed, design in
+      let experiment = NullStudy(design, seed: seed, conceptEffect: effect, ignored: Ignored(["1"])).report.experiment
+      let reference = experiment.mainReference
+      let isFollowed = experiment.reliances[reference.name]?.contains { $0.cue.name == "concept_1" && $0.isFollowed }
+      return (own: isFollowed == true, earlier: followsByAccuracy(reference))
+    }
+    let (own, earlier) = (found.count(where: \.own), found.count(where: \.earlier))
+    print("power at the effect \(effect): \(own) of \(count), and \(earlier) by the rule of 5.0")
+    #expect(own > earlier || own >= count * 9 / 10)
+  }
+
+  @Test func `large cue that is not significant is named as uncertain, and no finding rests on it`() {
     var design = NullDesign()
-    design.hasAssociatedConcepts = areTested
-    let screen = NullStudy(design, seed: 1, conceptEffect: 0).report.summary.joined(separator: " ")
-    #expect(screen.replacing(/\s+/, with: " ").contains("none was tested") != areTested, "\(screen)")
+    (design.armCount, design.signal) = (1, 1.5)
+    let reports = (1...20).map { NullStudy(design, seed: $0, conceptEffect: 0).report }.filter(\.followed.isEmpty)
+    for report in reports {
+      let isLarge = report.experiment.reliances["arm0"]?.contains(where: \.isLarge)
+      #expect(report.warnings.contains { $0.text.contains("may follow") && $0.text.contains("uncertain") } == isLarge)
+      #expect(report.findingKinds[0] != .follows)
+    }
+    #expect(reports.contains { $0.findingKinds.contains(.follows) })
+  }
+
+  @Test func `next step has a placeholder, and says that ignoring can do harm`() {
+    var design = NullDesign()
+    design.patientCounts = Array(repeating: [100, 100], count: 3)
+    design.armCount = 1
+    let step = NullStudy(design, seed: 1, conceptEffect: 4).report.firstScreen.nextStep
+    #expect(step.contains("{ignore: [CUES]}") && step.contains("Ignoring a sign of the disease does harm"), "\(step)")
   }
 
   @Test func `followed concept stays on the first screen after an external test`() {
@@ -112,10 +157,9 @@ import Testing
     var design = NullDesign()
     design.patientCounts = Array(repeating: [100, 100], count: 3)
     design.armCount = 2
-    let reports = (1...6).map { NullStudy(design, seed: $0, conceptEffect: 4, ignored: Ignored(["1"])).report }
-    let failed = reports.filter { $0.choice?.arm == "arm1" && $0.finding.contains("“arm0” relies on concept 1") }
-    let isSaid = failed.contains { $0.firstScreen.warnings.contains { $0.contains("“arm1” relies on concept 1") } }
-    #expect(isSaid, "\(reports.map(\.summary))")
+    let report = NullStudy(design, seed: 1, conceptEffect: 4, ignored: Ignored(["1"])).report
+    #expect(report.choice?.arm == "arm1" && report.advisedArms.isEmpty)
+    #expect(report.finding.hasPrefix("“arm1” still follows concept 1 (named as a shortcut)"), "\(report.finding)")
   }
 
   @Test func `mean over rare labels of few patients with many images is rarely taken for a result`() {
@@ -175,7 +219,7 @@ import Testing
     // Of several labels, the first one has the effect.
     let experiment = study.report.analysis.experiments[0]
     guard !study.design.testsReliance else {
-      return (StandardTest.findsReliance(of: experiment.mainReference), !experiment.shortcuts.isEmpty)
+      return (StandardTest.findsReliance(of: experiment.mainReference), experiment.shortcut != nil)
     }
     let verdicts = experiment.verdicts(on: experiment.testSets[experiment.testSets.count - 1])
     return (

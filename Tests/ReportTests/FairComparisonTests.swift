@@ -17,7 +17,7 @@ import Testing
     init(of study: RandomStudy) {
       let report = study.report
       betterArms = report.differences.filter { $0.verdict == .better }.map(\.arm)
-      followedValues = report.experiment.columns.flatMap(\.effects).filter(\.isSignificant).map(\.value)
+      followedValues = report.experiment.followedCues.map(\.name)
       reliesOnBackground = report.shortcuts.contains { $0.metric == .swapAccuracy }
       choice = report.choice
       if study.study.seed <= 50 { report.checkFirstScreen() }

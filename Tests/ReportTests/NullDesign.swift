@@ -16,7 +16,7 @@ struct NullDesign {
 
   var hasFolds = false
   var hasSites = false
-  var hasAssociatedConcepts = true
+
   var armCount = 2
   var labelCount = 1
 

@@ -190,13 +190,17 @@ struct NullStudy {
     ).numbered(from: 0)
     all.setPatients(images.map(\.patient), names: nil)
     let found = Concepts(
-      Concept.numbers.map { Concept(number: $0, classes: [1], isAssociated: design.hasAssociatedConcepts) }, rows: 1,
+      Concept.numbers.map { Concept(number: $0, classes: [1], isAssociated: true) }, rows: 1,
       columns: 1,
       positions: all.positions, cells: images.map { [concepts(in: $0)] })
+    let frequencies = (0..<design.classCount).map { $0 == 1 ? 0.75 : 0.25 }
     let tests = (0..<(design.foldCount ?? 1)).map { fold in
       all.subset(images.indices.filter { images[$0].part == fold })
     }
-    return ConceptRecord(experiment: experiment.name, origin: "", concepts: found, profiles: [], tests: tests)
+    return ConceptRecord(
+      experiment: experiment.name, origin: "", concepts: found,
+      profiles: found.all.map { _ in .init(frequencies: frequencies, irrelevantFraction: nil, pictures: []) },
+      tests: tests)
   }
 
   private func list(_ images: [Image]) -> TestImages {
@@ -216,7 +220,7 @@ struct NullStudy {
 
   private func record(of experiment: Experiment, folds: [TestImages]) -> DatasetRecord {
     var record = DatasetRecord(experiment: experiment.name, folds: folds)
-    if let concepts = conceptRecord(of: experiment) { record.add(concepts, named: ignored?.numbers ?? []) }
+    if let concepts = conceptRecord(of: experiment) { record.add(FoundCues(concepts: concepts), named: ignored) }
     guard design.groupAgreement != nil else { return record }
     let column = ScreenedColumn(
       groupColumn(of: images), classes: images.map(\.classIndex), classCount: design.classCount,
@@ -308,26 +312,40 @@ struct NullStudy {
       let all = Array(test.indices)
       result.set(quantity, areCorrect: outcomes(of: all, inBackgroundsOfOwnClass: isControl), of: all)
     }
-    for number in Concept.numbers where conceptEffect != nil {
-      // The seams of both versions change the features alike, and each zoom changes them a little.
-      let edits =
-        [(Metric.Quantity.pasted(number), 1.0), (.pasteControl(number), 1)]
-        + (number == 1 ? [(.framingAccuracy, 0.1)] : [])
-      for (quantity, size) in edits {
-        let sample =
-          size < 1
-          ? Array(test.indices)
-          : Array(test.indices.filter { test[$0].classIndex != 1 }.prefix(max(31 / design.patientCounts.count, 2)))
-        let areCorrect = sample.map { index in
+    if trial.fold == nil {
+      let first = validation.uniqued(by: \.patient)
+      result.validation = TestResult.Validation(first.map(decision), classes: first.map(\.classIndex))
+    }
+    let patientsOnce = test.indices.uniqued { test[$0].patient }
+    let budget = max(31 / (design.foldCount ?? 1), 2)
+    for number in 0...Concept.numbers.count where conceptEffect != nil {
+      // The seams of each version change the features, and so does each zoom, which has the number 0.
+      let names =
+        number == 0 ? ["framing control", "framing edited"] : ["paste_control \(number)", "pasted \(number)"]
+      // All arms get the same images.
+      let sample = Array(patientsOnce.filter { number == 0 || test[$0].classIndex != 1 }.evenlySpaced(budget))
+      for (isEdited, name) in zip([false, true], names) where !sample.isEmpty {
+        let decisions = sample.map { index in
           var image = test[index]
-          image.features = zip(image.features, noise()).map { $0 + size * $1 }
-          return decision(on: image).classIndex == image.classIndex
+          image.features = zip(image.features, noise()).map { $0 + (number == 0 ? 0.1 : 1) * $1 }
+          let change = number != 1 ? 0 : (isEdited ? 1.0 : 0) - Double(concepts(in: image) & 1)
+          for index in Self.objectFeatureCount..<Self.featureCount {
+            image.features[index] += change * (conceptEffect ?? 0)
+          }
+          return decision(on: image)
         }
-        result.set(quantity, areCorrect: areCorrect, of: sample)
+        result.versions[name] = EditedPredictions(
+          images: sample, classes: decisions.map(\.classIndex), logits: ClassLogits(of: decisions))
       }
     }
     externalLogits[trial.id] = ClassLogits(of: images.filter { $0.part == nil }.map(decision))
     let epoch = EpochResult(trainingLoss: 1, trainingAccuracy: 1, validationLoss: 1, validationAccuracy: accuracy)
     return TrialResult(epochs: [epoch], test: result)
+  }
+}
+
+extension [Int] {
+  fileprivate func evenlySpaced(_ limit: Int) -> [Int] {
+    count <= limit ? self : (0..<limit).map { self[$0 * count / limit] }
   }
 }

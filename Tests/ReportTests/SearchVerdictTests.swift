@@ -151,7 +151,7 @@ struct SearchVerdictTests {
       study.records[index].result?.test?.setRobustAccuracy(index == 0 ? 0.99 : 0)
     }
     let report = study.report()
-    #expect(report.shortcuts.isEmpty && Reliance(of: report.experiment.chosenArm)?.drop.after == 0.99)
+    #expect(report.shortcuts.isEmpty && RegionTest(of: report.experiment.chosenArm)?.drop.after == 0.99)
   }
 
   @Test func `winner of a cross-validation is optimistic, and gets a verdict only on external images`() {
@@ -184,7 +184,7 @@ struct SearchVerdictTests {
       study.records[index].result?.epochs[0].setValidationAccuracy(0.5)
     }
     let report = study.report()
-    #expect(try #require(report.experiment.columns.first?.effects.first).difference > 0.7)
+    #expect(try #require(report.experiment.reliances["arm0"]?.first?.real?.accuracy).size > 0.7)
     #expect(report.choice?.trials.count == 4 && report.warningKinds.contains(.incomplete))
   }
 

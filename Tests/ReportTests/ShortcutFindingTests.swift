@@ -80,7 +80,7 @@ import TrialResults
     let study = Self.study(
       source, [("plain", Models(test: 0.41, robust: 0.05)), ("mitigated", Models(test: 0.81, robust: 0.8))])
     let report = study.report()
-    let reliance = try #require(Reliance(of: report.experiment.mainReference))
+    let reliance = try #require(RegionTest(of: report.experiment.mainReference))
     #expect(
       abs(reliance.drop.before - 0.99) < 1e-9 && report.shortcuts.map(\.evidence) == [.region(reliance: reliance)])
     #expect(report.verdicts == [.better])

@@ -19,7 +19,7 @@ import TrialResults
     let masked = areCorrect.indices.filter { !areCorrect[$0] || $0 < 80 }
     study.records[0].result?.test?.set(.robustAccuracy, areCorrect: masked.map { areCorrect[$0] }, of: masked)
     let report = study.report()
-    let drop = try #require(Reliance(of: report.experiment.chosenArm)).drop
+    let drop = try #require(RegionTest(of: report.experiment.chosenArm)).drop
     #expect(abs(drop.size) < 1e-9 && report.shortcuts.isEmpty)
   }
 

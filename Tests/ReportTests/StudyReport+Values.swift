@@ -54,6 +54,15 @@ extension StudyReport {
     conclusions[0].findings.compactMap { if case .shortcut(let shortcut) = $0 { shortcut } else { nil } }
   }
 
+  var followings: [Following] {
+    conclusions[0].findings.compactMap { if case .follows(let following) = $0 { following } else { nil } }
+  }
+
+  /// The cues that the findings say an arm follows, such as `arm0: Marks`.
+  var followed: [String] {
+    followings.flatMap { own in own.cues.filter(\.test.isFollowed).map { "\(own.arm): \($0.cue)" } }
+  }
+
   var gaps: [GeneralizationGap] {
     conclusions[0].findings.compactMap { if case .generalizationGap(let gap) = $0 { gap } else { nil } }
   }

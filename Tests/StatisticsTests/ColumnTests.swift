@@ -29,55 +29,6 @@ import Testing
     }
   }
 
-  @Test func `each value has a contrast, and of two values the rarer one`() {
-    let marked = ColumnContrast.all(counts: Self.marks)
-    #expect(marked.map(\.value) == [1] && marked.map(\.favoredClasses) == [[0, 1]])
-    // Readers ask about the ruler and not about its absence, even if most images have one.
-    let rulers = ColumnContrast.all(counts: [[20, 2], [30, 48]], absence: 0)
-    #expect(rulers.map(\.value) == [1] && rulers.map(\.favoredClasses) == [[1]])
-    // The second value is equally frequent in both classes, and the last one has no training images.
-    let sites = ColumnContrast.all(counts: [[15, 35], [30, 30], [35, 15], [0, 0]], absence: 0)
-    #expect(sites.map(\.value) == [1, 2, 3, 0] && sites.map(\.favoredClasses) == [[1], [0], [1], [1]])
-  }
-
-  /// From NumPy and SciPy. The difference is also the coefficient of a linear regression with a term per stratum.
-  @Test func `stratified difference has twice the p-value of the jackknife`() throws {
-    let clusters = (0..<120).map { Int(Double(2 * $0).squareRoot()) }
-    let isExposed = (0..<120).map { $0 * 7 % 10 < 3 + 2 * ($0 % 3) }
-    let outcomes = (0..<120).map { index -> Double in
-      (clusters[index].isMultiple(of: 2) ? isExposed[index] : index.isMultiple(of: 5)) ? 1 : 0
-    }
-    let difference = try #require(
-      StratifiedDifference(
-        outcomes: outcomes, isExposed: isExposed, strata: (0..<120).map { $0 % 3 }, clusters: clusters))
-    let found = [difference.value, difference.p]
-    let expected = [0.585_820_895_5, 2 * 0.000_955_488_82]
-    #expect(zip(found, expected).allSatisfy { isClose($0, $1, relative: 1e-6) }, "\(found)")
-    #expect(26 * difference.p < significanceLevel && 27 * difference.p >= significanceLevel)
-  }
-
-  @Test func `166 of 167 against 1 of 6 is significant, even among many tests`() {
-    let images = Array(0..<173)
-    let difference = StratifiedDifference(
-      outcomes: images.map { (1...167).contains($0) ? 1 : 0 }, isExposed: images.map { $0 < 167 },
-      strata: images.map { _ in 0 }, clusters: images)
-    #expect(10_000 * (difference?.p ?? 1) < significanceLevel)
-  }
-
-  @Test func `many images of two exposed patients count as two observations`() throws {
-    let clusters = (0..<400).map { $0 / 10 }
-    let isExposed = clusters.map { $0 < 2 }
-    let outcomes = isExposed.map { $0 ? 1.0 : 0 }
-    let strata = clusters.map { _ in 0 }
-    let difference = StratifiedDifference(outcomes: outcomes, isExposed: isExposed, strata: strata, clusters: clusters)
-    // There are 780 pairs of patients, two tails and two tests.
-    #expect(isClose(try #require(difference).p, 4 / 780, relative: 1e-9))
-    // Within the strata, nothing differs.
-    let determined = isExposed.map { $0 ? 1 : 0 }
-    #expect(
-      StratifiedDifference(outcomes: outcomes, isExposed: isExposed, strata: determined, clusters: clusters) == nil)
-  }
-
   /// Simulated patients with very different numbers of images. Their classes, values and errors are correlated.
   struct Design: CustomTestStringConvertible {
     let testDescription: String
@@ -143,16 +94,11 @@ import Testing
     /// Returns whether models are said to follow a column, if its value 1 raises their alarms by `effect`.
     mutating func areFollowing(_ column: [Int], effect: Double, testCount: Int) -> Bool {
       let numbers = uniforms(correlation: design.correlations.errors)
-      let predictions = classes.indices.map { image in
-        [numbers[image] < design.alarmRates[classes[image]] + effect * Double(column[image]) ? 1 : 0]
+      let alarms = classes.indices.map { image -> Double in
+        numbers[image] < design.alarmRates[classes[image]] + effect * Double(column[image]) ? 1 : 0
       }
-      var counts = [0, 1].map { _ in design.classFrequencies.map { _ in 0 } }
-      for (value, classIndex) in zip(column, classes) {
-        counts[value][classIndex] += 1
-      }
-      let difference = ColumnContrast.all(counts: counts).first?.effect(
-        on: predictions, values: column, strata: classes, patients: patients)
-      return Double(testCount) * (difference?.p ?? 1) < significanceLevel
+      let slope = Slope(x: column.map(Double.init), y: alarms, strata: classes, clusters: patients)
+      return Double(testCount) * (slope?.p ?? 1) < significanceLevel
     }
   }
 

@@ -3,6 +3,7 @@ import DatasetSources
 import Documents
 import Foundation
 import Images
+import Statistics
 import Studies
 import StudyTestKit
 import Testing

@@ -111,7 +111,7 @@ struct TrialResultTests {
     #expect(!Metric(.accuracyMarkerSwapped).isDefined(for: .synthetic(.size, shortcutStrength: nil)))
     let ofOtherImages =
       Metric.Quantity.ordinalQuantities + [.sensitivity, .specificity, .swapAccuracy, .swapControlAccuracy]
-      + Edit.framing.quantities + Edit.paste.quantities + [.misleading(), .agreeing()]
+      + Edit.framing.quantities + Edit.paste.quantities + [.misleading, .agreeing]
     for metric in Metric.all where !ofOtherImages.contains(metric.quantity) {
       #expect(metric.isDefined(for: .synthetic(.tag, shortcutStrength: nil)))
     }

@@ -47,6 +47,12 @@ extension TestResult {
     versions[quantity.version ?? ""] = EditedPredictions(images: images, classes: classes)
   }
 
+  /// Replaces the decisions of two classes, and their logits.
+  package mutating func decide(_ classes: [Int]) {
+    predictedClasses = classes
+    logits = ClassLogits(classes.flatMap { [0, 4 * Float($0) - 2] }, classCount: 2)
+  }
+
   /// Returns the table's cell for this result on images without patients.
   package func test(format: ImageFormat = .cardiac) -> ModelTest { ModelTest(self, on: nil, format: format) }
 }

@@ -4,6 +4,7 @@ import Evaluation
 import Images
 import Models
 import Networks
+import Randomness
 import StudyTestKit
 import Testing
 
@@ -21,13 +22,14 @@ import Testing
   }
 
   @Test(arguments: [(8.0 / 7, 32.0), (7.0 / 8, 24.5)]) func `zoom scales about the center`(zoom: Double, side: Double) {
-    let pixels = Self.squares(sides: [28, 28], levels: [255, 255]).image(0, zoomedBy: zoom).bytes(of: 0)
+    let images = Self.squares(sides: [28, 28], levels: [255, 255])
+    let pixels = images.format.zoom(images.pixels(of: 0, channels: 1), by: zoom).map { 127.5 * ($0 + 1) }
     #expect(abs(pixels.reduce(0) { $0 + Double($1) / 255 }.squareRoot() - side) < 0.15)
-    #expect(zip(pixels, pixels.reversed()).allSatisfy { abs(Int($0) - Int($1)) <= 1 })
+    #expect(zip(pixels, pixels.reversed()).allSatisfy { abs($0 - $1) <= 1 })
   }
 
   /// The model compares the mean brightness with that halfway between the classes. A zoom changes it by 30 %.
-  @Test(arguments: [([28, 30], [200, 200], 0.0), ([28, 28], [50, 250], 1.0)] as [([Int], [UInt8], Double)])
+  @Test(arguments: [([28, 31], [200, 200], 0.5), ([28, 28], [50, 250], 1.0)] as [([Int], [UInt8], Double)])
   func `model fails if the size tells the classes apart, and not if the brightness does`(
     sides: [Int], levels: [UInt8], accuracy: Double
   ) throws {
@@ -43,12 +45,26 @@ import Testing
     try #require(unedited == images.classIndices)
     var context = EditContext(
       EditedImageClassifier(models: [model]), images: images, predictedClasses: unedited, seed: 1)
-    context.sampleSize = 24
-    var result = try Edit.framing.run(context)
-    #expect(result[.framingAccuracy]?.images.count == 4)
-    result.versions.merge(try Edit.Step(.framing, stage: .rest).run(context).versions) { $0.followed(by: $1) }
+    context.sampleSize = 96
+    var step = Edit.Step("framing")
+    var result = try step.run(context)
+    #expect(result.versions[step.name]?.images.count == 4)
+    step.stage = .rest
+    result.versions.merge(try step.run(context).versions) { $0.followed(by: $1) }
     #expect(result.value(of: .framingAccuracy, on: images) == accuracy)
     #expect(result.value(of: .framingFlipRate, on: images) == 1 - accuracy)
-    #expect(result[.framingAccuracy]?.images.map { $0 % 2 } == (0..<12).map { $0 % 2 })
+    let edited = try #require(result.versions[step.name])
+    #expect(
+      Set(edited.images).count == 12 && edited.images.count { $0 % 2 == 0 } == 6 && edited.logits?.imageCount == 12)
+    #expect(result.versions[step.control]?.classes == edited.images.map { $0 % 2 })
+  }
+
+  @Test func `neither version of the framing has a black frame`() throws {
+    var random = RandomGenerator(seed: 1)
+    let format = ImageFormat(height: 60, width: 20, classes: ["a", "b"], segments: [])
+    let versions = try #require(Edit.framing.versions)
+    let pair = versions(
+      Edit.Step("framing"), Array(repeating: 0.5, count: 1200), format, &random)
+    #expect((pair.control + pair.edited).allSatisfy { abs($0 - 0.5) < 1e-6 })
   }
 }

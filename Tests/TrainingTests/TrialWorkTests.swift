@@ -102,8 +102,15 @@ import TrialTestKit
       let unedited = try #require(trainer.run().test)
       let model = try savedModel(in: directory.weights())
       try #require(model.oodDetector != nil)
-      let steps = Edit.Stage.allCases.map { Edit.Step(.framing, stage: $0) }
-      return (try directory.weights(), try trainer.run(steps, on: model, unedited: unedited).flatMap(\.versions.values))
+      let steps = Edit.Stage.allCases.map { stage in
+        var step = Edit.Step("framing")
+        step.stage = stage
+        return step
+      }
+      return (
+        try directory.weights(),
+        try trainer.run(steps, on: model, unedited: unedited).flatMap(\.versions.valuesInKeyOrder)
+      )
     }
 
     let cache = sandbox.cache()

@@ -264,13 +264,13 @@ extension DatasetSettingsParser {
     FieldDefinition(
       "group",
       """
-      The name of a [column](shortcuts-in-columns.md) of the table or a path placeholder, such as `scanner`, for \
+      The name of a [column](cues.md#columns) of the table or a path placeholder, such as `scanner`, for \
       `group_adjustment` and `worst_group_accuracy`. By default the column or field `group`, if there is one.
       """),
     FieldDefinition(
       "not_shortcuts",
       """
-      The names of [columns](shortcuts-in-columns.md#dismissing-a-column) that are associated with the class, but are \
+      The names of [columns](cues.md#columns) that are associated with the class, but are \
       not shortcuts, such as `[lesion_size]`. Reports then leave them out.
       """),
     FieldDefinition(

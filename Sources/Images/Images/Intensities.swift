@@ -136,7 +136,7 @@ extension Intensities: Equatable {
 
 extension Array where Element: Numeric {
   /// Returns each value several times in a row, which gives a gray image several channels.
-  func repeatingEach(_ copies: Int) -> [Element] {
+  package func repeatingEach(_ copies: Int) -> [Element] {
     guard copies > 1 else { return self }
     var repeated = [Element](repeating: 0, count: count * copies)
     for copy in 0..<copies {

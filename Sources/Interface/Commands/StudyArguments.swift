@@ -33,7 +33,7 @@ struct StudyArgument: ParsableArguments {
     let studyRun = try source.load(file, output: output, datasets: datasets)
     try source.requireValidTests(in: studyRun, draft: folder.options)
     let session = try StudySession(
-      studyRun: source.resolvingConcepts(of: studyRun, file: file, launch: launch), launch: launch,
+      studyRun: source.resolvingCues(of: studyRun, file: file, launch: launch), launch: launch,
       allowsMixedTrainingVersions: versionOption.mixTrainingVersions)
     try session.start(releasing: claim)
   }
@@ -74,8 +74,8 @@ struct FolderOptions: ParsableArguments {
     help: .value(
       "list",
       """
-      Add an arm that ignores these shortcuts: numbers of the report's concepts, 'framing' or 'border', such as 1,3. \
-      Name an earlier list to return to its arm, or 'none' to use none of these arms.
+      Add an arm that ignores these shortcuts: numbers of the report's concepts, properties, columns or 'border', \
+      such as 1,color. Name an earlier list to return to its arm, or 'none' to use none of these arms.
       """))
   var ignore: [String] = []
 
@@ -88,11 +88,11 @@ struct FolderOptions: ParsableArguments {
   private var paired: [String] { named.filter { $0 != "border" } }
 
   func validate() throws {
-    if !paired.isEmpty, Ignored(paired) == nil {
+    if !paired.isEmpty, Ignored(paired) == nil || paired.contains("none") {
       throw ValidationError(
         """
-        --ignore: expected numbers from 1 to \(Concept.numbers.upperBound), framing or border, or only none, found \
-        '\(ignore.joined(separator: ","))'
+        --ignore: expected concepts from 1 to \(Concept.numbers.upperBound), properties, columns or border, or only \
+        none, found '\(ignore.joined(separator: ","))'
         """)
     }
     if let pattern = patients?.patterns.first, !pattern.fields.contains(FieldName.patient) {

@@ -38,20 +38,23 @@ package struct Audit: Sendable {
 
   package let examples: TrialExamples
 
-  /// The concepts of the test images; `nil` if they could not be looked for.
-  package let concepts: ConceptRecord?
+  /// The concepts and properties of the test images, and the ranking of their cues.
+  package let found: FoundCues
+  package let reliances: [Reliance]
+
   private let inference: InferenceSettingsCheck.Finding?
 
   package init(
     format: ImageFormat, region: RegionSource, test: ModelTest, examples: TrialExamples,
-    concepts: ConceptRecord? = nil, inference: InferenceSettingsCheck.Finding?
+    found: FoundCues = FoundCues(), inference: InferenceSettingsCheck.Finding?
   ) {
     self.format = format
     self.region = region
     self.test = test
     byPatient = test.result.patientDecisions == nil ? nil : test.byPatient
     self.examples = examples
-    self.concepts = concepts
+    self.found = found
+    reliances = [Reliance](on: found.all(hasEdits: true), folds: [[test]])
     self.inference = inference
   }
 
@@ -83,33 +86,28 @@ package struct Audit: Sendable {
     backgroundGap?.isFromSpreadEvidence(in: [test], swapped: mean(of: .swapAccuracy), chance: chance) == true
   }
 
-  package var conceptTests: ConceptTest.All {
-    let unzoomed = test.subset(test.outcomes(for: Metric(.framingAccuracy))?.images ?? [])
-    return ConceptTest.All(
-      scores: { ModelScores(test.score(of: Metric($0))) },
-      unzoomed: ModelScores(unzoomed.score(of: Metric(.balancedAccuracy))), chance: chance)
-  }
-
-  package var following: Following? { Following(conceptTests, of: concepts?.concepts.all ?? []) }
-
   /// The findings, the most important first. There is at least one.
   package var findings: [Finding] {
     let accuracy = accuracy
     let start = [inference.map(Finding.inference)].compactMap(\.self)
     let missed = MissedClass.all(in: MeanConfusion(counted.outcomes), classes: format.classes)
-    let failures =
-      (missed.isEmpty ? [] : [Finding.missedClasses(missed)]) + [following.map(Finding.follows)].compactMap(\.self)
+    let following = Following(reliances)
+    let cues = following.cues.isEmpty ? [] : [Finding.follows(following)]
+    let failures = (missed.isEmpty ? [] : [Finding.missedClasses(missed)]) + (following.isShown ? cues : [])
+    let doubts = following.isShown ? [] : cues
     let scores = ModelScores(counted.score(of: Metric(.balancedAccuracy)))
     // The swap test says nothing about a model that cannot classify the original images.
     guard testedClassCount == 1 || scores.isAboveChance(chance) else {
-      return start + (following?.isMisled == true ? [] : [.guessing(accuracy: accuracy, chance: chance)]) + failures
+      return start + [.guessing(accuracy: accuracy, chance: chance)] + failures
     }
     guard let gap = backgroundGap else {
       return start + failures + [
-        .accuracy(accuracy, obstacle: concepts == nil ? test.obstacle(to: .swapAccuracy) ?? .notRun : nil)
-      ]
+        .accuracy(
+          accuracy,
+          obstacle: reliances.contains { $0.deciding != nil } ? nil : test.obstacle(to: .swapAccuracy) ?? .notRun)
+      ] + doubts
     }
     let both: [Finding] = [.background(gap), .accuracy(accuracy, obstacle: nil)]
-    return start + failures + (gap.size > Drop.tolerance && !hasSpreadEvidence ? both : both.reversed())
+    return start + failures + (gap.size > Drop.tolerance && !hasSpreadEvidence ? both : both.reversed()) + doubts
   }
 }

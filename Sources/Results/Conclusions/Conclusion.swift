@@ -42,35 +42,30 @@ extension TaskAnalysis {
     guard let summary = comparison ?? result else {
       return [.noModels(trials: TrialCounts(experiments.flatMap(\.arms).flatMap(\.records)))]
     }
-    let followings = experiments.flatMap(\.followings)
-    let named = followings.filter(\.isNamed).map(Finding.follows)
-    let unnamed = followings.filter { !$0.isNamed }.map(Finding.follows)
-    // A picture says more than a property of the images, or than a border that the user has not asked about. Once the
-    // user has named the artifacts, the other concepts are probably signs of the class.
-    let hasNames = experiments.contains { $0.settings.ignored != nil }
-    let all = experiments.flatMap { label in
-      label.shortcuts.map { (finding: Finding.shortcut(shortcut: $0), isVague: label.isVague($0)) }
-    }
+    // Of several labels, the one with the largest cue leads. A border comes last unless the user has asked about it.
+    let followings = experiments.map(\.followings).sorted {
+      $0.first?.cues.first?.test.fraction.value ?? 0 > $1.first?.cues.first?.test.fraction.value ?? 0
+    }.joined()
+    let isVague =
+      source.region.centerBox != nil && !experiments[0].settings.alternatives.contains(where: \.seesOnlyCenter)
+    let regions = experiments.compactMap(\.shortcut)
+    let borders = regions.filter { isVague && $0.isBorder(in: source) }
     let shortcuts =
-      named + all.filter { !$0.isVague }.map(\.finding) + (hasNames ? [] : unnamed)
-      + all.filter(\.isVague).map(\.finding)
-    let rest = hasNames ? unnamed : []
+      followings.filter(\.isIgnoring).map(Finding.follows)
+      + regions.filter { !borders.contains($0) }.map(Finding.shortcut)
+      + followings.filter { $0.isShown && !$0.isIgnoring }.map(Finding.follows) + borders.map(Finding.shortcut)
+    let rest = followings.filter { !$0.isShown && !$0.isIgnoring }.map(Finding.follows)
     let gaps = experiments.flatMap(GeneralizationGap.all).filter(\.drop.isLarge)
     let ownGaps = gaps.filter { $0.testSet == testSet.name }.map(Finding.generalizationGap)
     let otherGaps = gaps.filter { $0.testSet != testSet.name }.map(Finding.generalizationGap)
     let confounded = experiments.filter { !$0.confoundedProperties.isEmpty }.map {
       Finding.confounded(experiment: $0.name, properties: $0.confoundedProperties)
     }
-    // A model that follows a region or a concept has learned something. If it scores no better than chance on the
+    // A model that follows a region or a cue has learned something. If it scores no better than chance on the
     // study's own test images, these mislead it, which is no separate finding.
     let isMisled =
       testSet.name == nil
-      && experiments.allSatisfy { experiment in
-        experiment.shortcuts.contains { $0.column == nil && $0.arms.contains(experiment.chosenArm.name) }
-          || followings.contains {
-            $0.experiment == experiment.name && $0.arm == experiment.chosenArm.name && $0.isMisled
-          }
-      }
+      && experiments.allSatisfy { $0.shortcut?.arms.contains($0.chosenArm.name) == true || $0.isMisledByCue }
     let chance = [isMisled ? nil : chance].compactMap(\.self)
     // Results on an external test set come first, since they show whether a model generalizes better than any test for
     // shortcuts does. If a model falls to chance only on that set, the generalization gap leads, since the training
@@ -89,7 +84,10 @@ extension TaskAnalysis {
     let isInDoubt = findings.prefix { $0 != self.comparison }.contains { finding in
       switch finding {
       case .shortcut(let shortcut): shortcut.arms.contains(arm) && shortcut.metric != comparison.metric
-      case .follows, .generalizationGap, .comparison, .result: false
+      case .follows(let following):
+        following.arm == arm && comparison.metric != Metric(.worstGroupAccuracy)
+          && following.cues.contains { $0.test.isFollowed && ($0.kind == .column || $0.isNamed) }
+      case .generalizationGap, .comparison, .result: false
       case .incomplete, .noModels, .chance, .confounded: true
       }
     }

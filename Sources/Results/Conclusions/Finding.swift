@@ -16,6 +16,7 @@ package enum Finding: Encodable, Sendable, Equatable {
 
   case shortcut(shortcut: Shortcut)
 
+  /// The largest cues of an arm.
   case follows(following: Following)
   case generalizationGap(gap: GeneralizationGap)
 

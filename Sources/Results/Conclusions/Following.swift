@@ -1,97 +1,96 @@
-import Attribution
 import Evaluation
-import Images
 import Mitigations
 import Statistics
 import Studies
+import TrialResults
 
-/// The concepts that a model is shown to follow, and whether it follows the framing; at least one of these. They are
-/// shortcuts only if the user has named them, since a sign of the class passes the same tests.
+/// The cues with the largest fractions of a model. They are shortcuts only if the user has named them, since a sign of
+/// the class passes the same tests.
 package struct Following: Encodable, Sendable, Equatable {
+  private static let maxCount = 3
+
+  package struct Item: Encodable, Sendable, Equatable {
+    package let cue: String
+    package let kind: Cue.Kind
+    package let test: Reliance.Test
+
+    /// Whether the edit shows reliance, whichever test decides.
+    package let isShownByEdit: Bool
+
+    /// What the edit does; `nil` without one.
+    package let action: String?
+
+    /// Whether the user has named the cue as a shortcut.
+    package let isNamed: Bool
+
+    let canBeIgnored: Bool
+  }
+
   package let experiment: String
   package let arm: String
-  package let isNamed: Bool
 
-  /// The numbers of the concepts.
-  package let concepts: [Int]
+  /// The largest cues, which include one that is followed if any is. Only a model that ignores cues can have none.
+  package let cues: [Item]
 
-  /// The test of the first concept, or of all that are named.
-  package let test: ConceptTest?
+  /// The number of further large cues.
+  package let otherCount: Int
 
-  package let framing: ConceptTest?
+  /// Whether the model is trained to ignore what the user has named.
+  package let isIgnoring: Bool
 
-  /// Whether the model fails on real test images because of a concept.
-  var isMisled: Bool { test.map { $0.evidence != .pasted } ?? false }
-
-  /// Creates the finding about what the user has named.
-  init?(of arm: ArmAnalysis, named: Ignored, in experiment: String) {
-    let tests = arm.conceptTests
-    self.experiment = experiment
-    self.arm = arm.name
-    isNamed = true
-    test = tests.deciding(nil).flatMap { $0.isFollowed ? $0 : nil }
-    concepts = test == nil ? [] : named.numbers
-    framing = tests.framing.flatMap { named.hasFraming && $0.isFollowed ? $0 : nil }
-    guard test != nil || framing != nil else { return nil }
-  }
-
-  /// Creates the finding about the other concepts that are associated with the class.
-  init?(
-    _ tests: ConceptTest.All, of all: [Concept], besides named: Ignored? = nil, arm: String = "",
+  init(
+    _ reliances: [Reliance], named: Ignored? = nil, isIgnoring: Bool = false, arm: String = "",
     in experiment: String = ""
   ) {
-    let followed = all.filter { $0.isAssociated && named?.numbers.contains($0.number) != true }
-      .compactMap { concept in tests.deciding(concept.number).map { (number: concept.number, test: $0) } }
-      .filter(\.test.isFollowed)
+    let large = reliances.filter(\.isLarge)
+    var shown = Array(large.prefix(Self.maxCount))
+    if !shown.contains(where: \.isFollowed), let first = large.first(where: \.isFollowed) {
+      shown[shown.count - 1] = first
+    }
     self.experiment = experiment
     self.arm = arm
-    isNamed = false
-    concepts = followed.map(\.number)
-    test = followed.first?.test
-    framing = tests.framing.flatMap { named?.hasFraming != true && $0.isFollowed ? $0 : nil }
-    guard test != nil || framing != nil else { return nil }
+    self.isIgnoring = isIgnoring
+    otherCount = large.count - shown.count
+    cues = shown.compactMap { reliance in
+      let cue = reliance.cue
+      return reliance.deciding.map {
+        Item(
+          cue: cue.name, kind: cue.kind, test: $0, isShownByEdit: reliance.edited?.isFollowed == true,
+          action: cue.change?.action, isNamed: named?.contains(cue.name) == true, canBeIgnored: cue.canBeIgnored)
+      }
+    }
   }
 
-  /// What a user might name first, as in `--ignore`. Many models mind a zoom a little, so that it must matter most.
-  package var suggestion: [String] {
-    concepts.prefix(1).map { "\($0)" } + (framing?.drop.size ?? 0 > test?.drop.size ?? 0 ? [Ignored.framingName] : [])
-  }
+  /// Whether the model is shown to follow a cue.
+  package var isShown: Bool { cues.contains(where: \.test.isFollowed) }
 }
 
 extension ExperimentAnalysis {
-  package var concepts: ConceptRecord? { dataset?.concepts }
-
-  /// What the reference and the chosen arm follow of that which the user has named, and what else the latter follows.
+  /// The largest cues of the chosen arm, and the columns and named cues that only the reference is shown to follow.
   package var followings: [Following] {
+    guard let own = reliances[chosenArm.name], own.contains(where: { $0.deciding != nil }) else { return [] }
     let named = settings.ignored
-    let others = Following(
-      chosenArm.conceptTests, of: concepts?.concepts.all ?? [], besides: named, arm: chosenArm.name, in: name)
-    let arms = chosenArm.name == mainReference.name ? [mainReference] : [mainReference, chosenArm]
-    return (arms.map { arm in named.flatMap { Following(of: arm, named: $0, in: name) } } + [others]).compactMap(\.self)
+    let isIgnoring = chosenArm.settings.ignored != nil
+    let chosen = Following(own, named: named, isIgnoring: isIgnoring, arm: chosenArm.name, in: name)
+    let overcome = reliances[mainReference.name, default: []].filter { reliance in
+      reliance.isFollowed && (reliance.cue.kind == .column || named?.contains(reliance.cue.name) == true)
+        && !own.contains { $0.isFollowed && $0.cue.id == reliance.cue.id }
+    }
+    let reference = Following(overcome, named: named, arm: mainReference.name, in: name)
+    return (isIgnoring ? [chosen, reference] : [reference, chosen]).filter { $0.isIgnoring || !$0.cues.isEmpty }
   }
 
-  /// Whether a concept that goes with the class lowers the accuracy of the reference much, but not significantly.
-  package var hasUndecidedConcept: Bool {
-    let tests = mainReference.conceptTests
-    let suspects = concepts?.concepts.all.filter {
-      $0.isAssociated || settings.ignored?.numbers.contains($0.number) == true
-    }
-    return (suspects ?? []).compactMap { tests.deciding($0.number) }.contains {
-      !$0.isFollowed && $0.drop.size > Drop.tolerance
-    }
+  /// The cues that the reference or the chosen arm is shown to follow.
+  package var followedCues: [Cue] {
+    [mainReference, chosenArm].flatMap { reliances[$0.name] ?? [] }.filter(\.isFollowed).map(\.cue)
   }
 
-  /// The unnamed concepts that mislead in most test images, with the drop by pasting, if both tests show a drop of the
-  /// chosen arm but neither is significant. The validation patients are often too few.
-  package var suspectedConcepts: [(number: Int, pasted: Drop)] {
-    let tests = chosenArm.conceptTests
-    let unnamed = concepts?.concepts.all.filter { settings.ignored?.numbers.contains($0.number) != true } ?? []
-    return unnamed.filter(\.isAssociated).compactMap { concept in
-      guard let real = tests.real(concept.number), real.evidence == .reversed, !real.isFollowed,
-        real.drop.interval?.lower ?? 0 <= 0,
-        let pasted = tests.pasted(concept.number)?.drop, min(real.drop.size, pasted.size) > Drop.tolerance
-      else { return nil }
-      return (concept.number, pasted)
+  /// Whether the chosen arm follows a cue that points to a wrong class in most of the study's own test images.
+  var isMisledByCue: Bool {
+    let classes = testsByFold(of: chosenArm).map { $0.first?.outcomes.trueClasses ?? [] }
+    return reliances[chosenArm.name, default: []].filter(\.isFollowed).flatMap(\.cue.measures).contains { measure in
+      let agreement = zip(measure.values, classes).flatMap { zip($0, $1).compactMap(measure.agrees) }
+      return 2 * agreement.count(where: \.self) < agreement.count
     }
   }
 }
@@ -99,7 +98,8 @@ extension ExperimentAnalysis {
 extension Experiment {
   /// Returns the metrics that show whether some arms resist what the user has named.
   func metricsOfIgnored(in arms: [ArmAnalysis]) -> [Metric] {
-    let ofConcepts = [Metric(.misleading()), Metric(.pasted())].filter(arms.haveValues).prefix(1)
-    return ofConcepts + (ignored?.hasFraming == true ? [Metric(.framingAccuracy)].filter(arms.haveValues) : [])
+    let ofValues = [Metric(.misleading), Metric(.pasted)].filter(arms.haveValues).prefix(1)
+    return ofValues
+      + (ignored?.contains(Ignored.framingName) == true ? [Metric(.framingAccuracy)].filter(arms.haveValues) : [])
   }
 }

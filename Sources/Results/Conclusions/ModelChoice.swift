@@ -105,16 +105,25 @@ extension ExperimentAnalysis {
   /// which model is better. A verdict on heatmaps does not, and neither does one by a metric that a shortcut raises.
   func verdict(on arm: ArmAnalysis) -> Verdict? {
     let metric = testSets[0].metric
-    guard metric.method == nil, shortcutMetrics.isEmpty || (shortcutMetrics + [selectionMetric]).contains(metric) else {
+    let hasShortcut = !shortcutMetrics.isEmpty || settings.ignored != nil
+    guard metric.method == nil,
+      !hasShortcut || (shortcutMetrics + (isScoreFair ? [selectionMetric] : [])).contains(metric)
+    else {
       return nil
     }
     return verdicts(on: testSets[0]).first { $0.arm.name == arm.name && $0.reference.name == mainReference.name }?
       .verdict
   }
 
+  /// Whether the `selectionMetric` may choose. The score must see what the user has named, which raises the accuracy.
+  private var isScoreFair: Bool {
+    settings.ignored == nil || settings.evaluation.metric != .score || !settings.metricsOfIgnored(in: arms).isEmpty
+  }
+
   /// Compares the other arms with an arm by the `selectionMetric`, except those whose verdict is "worse". Of a list of
   /// values, only the best one in validation takes part.
   func challenges(to favorite: ArmAnalysis, margin: Double) -> [ArmComparison] {
+    guard isScoreFair else { return [] }
     let trained = arms.filter { !$0.included.isEmpty }
     let all = trained.filter { $0.name != favorite.name && isBestOfList($0) && verdict(on: $0) != .worse }.map {
       ArmComparison([($0, favorite)], by: selectionMetric, experiment: name, role: .choice)

@@ -1,4 +1,5 @@
 import Datasets
+import Mitigations
 import Studies
 import TrialResults
 
@@ -15,14 +16,10 @@ package enum NextStep: Encodable, Sendable, Equatable {
   /// Change one of the settings that can keep the models from learning; at least one.
   case changeSettings([SuspectSetting])
 
-  /// Train an arm that is adjusted for a metadata column. `isGroup` is true if the column is already the study's
-  /// `group`.
-  case adjust(column: String, isGroup: Bool)
-
   /// Train an arm with a mitigation that keeps the model from relying on an image region.
   case addMitigation
 
-  /// Train an arm that ignores the concepts which are artifacts. The names are an example.
+  /// Train an arm that ignores those of some cues that are artifacts, which only the user knows.
   case ignore([String])
 
   /// Mark what the classes are about, since the center may contain shortcuts as well.
@@ -58,31 +55,22 @@ package enum NextStep: Encodable, Sendable, Equatable {
       self = suspects.isEmpty ? .checkImages : .changeSettings(suspects)
     case .shortcut(let shortcut) where shortcut.isBorder(in: task.source): self = .makeMasks
     case .shortcut(let shortcut):
-      let isChosenAffected = task.experiments.contains {
+      let lacksMitigation = task.experiments.contains {
         $0.name == shortcut.experiment && shortcut.arms.contains($0.chosenArm.name)
+          && $0.settings.alternatives.allSatisfy(\.mitigationsExceptLogitOffsets.isEmpty)
       }
-      self = (isChosenAffected ? Self.step(against: shortcut, in: task) : nil) ?? Self.usualStep(in: task)
-    case .follows(let following): self = following.isNamed ? Self.usualStep(in: task) : .ignore(following.suggestion)
+      self = lacksMitigation ? .addMitigation : Self.usualStep(in: task)
+    case .follows(let following):
+      // Once the user has named the artifacts, the other cues are probably signs of the class.
+      let isOpen = task.experiments.contains {
+        $0.name == following.experiment && $0.chosenArm.name == following.arm && $0.settings.ignored == nil
+      }
+      let names = following.cues.filter(\.canBeIgnored).flatMap { Ignored([$0.cue])?.names ?? [] }
+      self = isOpen && !names.isEmpty ? .ignore(names) : Self.usualStep(in: task)
     case .generalizationGap(let gap):
       self = gap.testSet == nil ? .checkImages : task.betterArm.map(NextStep.predict) ?? .addCounterexamples
     case .comparison, .result: self = Self.usualStep(in: task)
     }
-  }
-
-  /// Returns the step that adds a mitigation for a shortcut; `nil` if an arm already has that mitigation, or if no
-  /// mitigation applies.
-  private static func step(against shortcut: Shortcut, in task: TaskAnalysis) -> NextStep? {
-    guard let experiment = task.experiments.first(where: { $0.name == shortcut.experiment }) else { return nil }
-    let arms = experiment.settings.alternatives
-    guard let column = experiment.screening.columns.first(where: { $0.name == shortcut.column }) else {
-      return arms.allSatisfy(\.mitigationsExceptLogitOffsets.isEmpty) ? .addMitigation : nil
-    }
-    // No adjustment is suggested for an image property such as color, since only the user knows whether the property is
-    // a real feature of the class.
-    guard column.canBeAdjustedFor, column.kind != .property,
-      !arms.contains(where: { $0.alwaysUsesGroups(of: experiment.source.format) })
-    else { return nil }
-    return .adjust(column: column.name, isGroup: shortcut.metric != nil)
   }
 
   private static func usualStep(in task: TaskAnalysis) -> NextStep {

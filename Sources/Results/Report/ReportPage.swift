@@ -66,7 +66,7 @@ struct ReportPage {
       HeatmapFigures(experiment: main, saved: examples).overlays(),
       SliceFigure(experiment: main, saved: examples.slices).figure(),
     ]
-    let property = try PropertyFigure(experiment: main, images: examples.images).figure()
+
     let swap = try SwapFigure(
       swaps: examples.swaps.filter { $0.arm == main.mainReference.name }.map(\.example), format: main.source.format,
       region: main.source.region, model: "a model of \(main.mainReference.quotedName)",
@@ -75,9 +75,9 @@ struct ReportPage {
     let front = ParetoFront(experiment: main)
     let tradeOff = front.sweepsWeight ? front.figure : nil
     return [
-      try ConceptSection(analysis: analysis, main: main, hasPictures: illustrated.contains(main.name)).section(),
+      try CueSection(analysis: analysis, main: main, hasPictures: illustrated.contains(main.name)).section(),
       Section(id: "heatmaps", title: "Heatmaps", style: .finding, blocks: heatmaps.blocks),
-      Section(id: "property", title: "Possible shortcut", style: .finding, blocks: [property].blocks),
+
       Section(id: "swap", title: "Swap test", blocks: [swap].blocks),
       Section(id: "trade-off", title: "Trade-off", style: .finding, blocks: [tradeOff].blocks),
       SettingsSection(analysis: analysis, isInterim: report.isInterim).section,

@@ -1,5 +1,6 @@
 import Conclusions
 import Datasets
+import Documents
 import Files
 import Foundation
 import Images
@@ -174,6 +175,15 @@ package struct StudyReport: Sendable {
     let classes = ResultsTable.byClass(records, in: table)
     if !classes.rows.isEmpty { try directory.writeFile("classes.csv", text: classes.csv) }
     try ResultsTable.writeCurves(of: records, to: directory)
+    let cues = analysis.experiments.flatMap { experiment in
+      CueTable(models: experiment.arms.map { ($0.name, experiment.reliances[$0.name] ?? []) }).rows.map {
+        [experiment.name] + $0
+      }
+    }
+    if !cues.isEmpty {
+      try directory.writeFile(
+        "cues.csv", text: ([["experiment"] + CueTable.columns] + cues).map(CSVWriter.line).joined())
+    }
     let means = analysis.experiments.flatMap { $0.arms.map($0.members(of:)) }
     let images = ImageTable(records, in: table, means: means)
     if !images.isEmpty {

@@ -71,6 +71,9 @@ package struct Outcomes: Sendable {
     return rows
   }
 
+  /// Whether the logits are known, and not only the predicted classes.
+  package var hasLogits: Bool { logits.count == count * classCount }
+
   /// Returns the logits of a row; empty if they are unknown.
   package func logits(of row: Int) -> ArraySlice<Float> {
     logits.isEmpty ? [] : logits[row * classCount..<(row + 1) * classCount]

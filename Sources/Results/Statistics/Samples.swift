@@ -61,3 +61,8 @@ private func quantile(sorted: [Double], _ probability: Double) -> Double {
   // The interpolation is a weighted sum, because the difference of huge values could overflow.
   return sorted[lowerIndex] * (1 - fraction) + sorted[lowerIndex + 1] * fraction
 }
+
+extension [Double] {
+  /// The mean; `nil` without elements.
+  package var mean: Double? { isEmpty ? nil : reduce(0, +) / Double(count) }
+}

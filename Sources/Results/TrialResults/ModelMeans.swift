@@ -22,8 +22,3 @@ extension [TrialRecord] {
     return ModelScores(values: numbered, foldCount: foldCount)
   }
 }
-
-extension [Double] {
-  /// The arithmetic mean; `nil` if there are no numbers.
-  package var mean: Double? { isEmpty ? nil : reduce(0, +) / Double(count) }
-}

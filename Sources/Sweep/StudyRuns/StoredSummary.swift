@@ -39,7 +39,7 @@ struct StoredSummary: Decodable {
   static func digest(of header: StoreHeader, in directory: URL) -> String {
     var hash = BLAKE2b()
     hash.update("\(CurrentExecutable.version) \(header.revision)")
-    for entry in [OutputEntry.datasets, .concepts, .laterEdits, .externalTests] {
+    for entry in [OutputEntry.datasets, .concepts, .properties, .laterEdits, .externalTests] {
       let data = try? Data(contentsOf: entry.url(in: directory))
       hash.update("\n\(data?.count ?? -1)\n")
       data?.withUnsafeBytes { hash.update($0) }

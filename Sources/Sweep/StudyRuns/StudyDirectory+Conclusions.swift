@@ -165,11 +165,15 @@ extension StudyDirectory {
       versions: .current, hosts: stored.hosts, expectsMoreResults: isRunning, resultsDigest: inputs.digest
     ) { experiment in
       // Earlier versions had no such tests, and nothing can be added to a study with removed features.
-      let isEarlier = experiment.source.customDataset?.settings.predatesVersion5 == true && experiment.concepts == nil
+      let settings = experiment.source.customDataset?.settings
+      let isEarlier = settings?.predatesVersion5 == true && experiment.concepts == nil
       guard stored.header.removedFeatures.text == nil else { return [] }
       let lacksConcepts = !isEarlier && experiment.settings.findsConcepts && experiment.concepts == nil
+      let lacksProperties = experiment.settings.findsConcepts && experiment.dataset?.found.properties == nil
       let lacksEdits =
-        !isEarlier && Edit.Stage.allCases.contains { !pendingEdits(of: $0, in: experiment, after: edits).isEmpty }
+        lacksProperties
+        ? settings?.predatesVersion6 != true
+        : Edit.Stage.allCases.contains { !pendingEdits(of: $0, in: experiment, after: edits).isEmpty }
       return (lacksConcepts ? [.concepts] : []) + (lacksEdits ? [.editedImages] : [])
         + untested.map { .external(path: URL(filePath: $0.path).lastPathComponent) }
     }

@@ -15,7 +15,8 @@ extension StudyDirectory {
     FieldDefinition(
       .images,
       "A row per model and test image, internal or external, with its prediction and the metrics of its heatmaps."),
-    FieldDefinition(.conceptTable, "A row per image, with 1 for each [concept](concepts.md) that it has, and else 0."),
+    FieldDefinition(.cues, "A row per arm and [cue](cues.md#the-ranking), with how far the arm follows it."),
+    FieldDefinition(.conceptTable, "A row per image, with 1 for each [concept](cues.md) that it has, and else 0."),
     FieldDefinition(.summary, "The conclusions and all statistics."),
     FieldDefinition(.figures, "The figures of the report as SVG, each with its data as CSV."),
     FieldDefinition(
@@ -28,6 +29,7 @@ extension StudyDirectory {
     FieldDefinition(.tensorboard, "Learning curves, hyperparameters and heatmaps, with `--tensorboard`."),
     FieldDefinition(.datasets, "The names, patients and metadata of your own test images, and warnings about them."),
     FieldDefinition(.concepts, "The concepts, their pictures, and their regions in each image."),
+    FieldDefinition(.properties, "The properties of each image, such as its color, and examples of the cues."),
     FieldDefinition(.laterEdits, "The predictions on edited images that models have made after their trials."),
     FieldDefinition(.studyFilePath, "The path of the study file, for the commands that are suggested."),
     FieldDefinition(.splits, "The split or fold of each of your own images, for `split: {table: FILE}`."),
@@ -62,7 +64,10 @@ extension StudyDirectory {
 
   /// The files that may exist before the study's database is created. `keys` is for `--keys OUTPUT/keys`.
   private static let filesBeforeDatabase: [String] =
-    [OutputEntry.lock, .logs, .inputs, .concepts, .conceptTable, .laterEdits, .endpoint, .hostLaunchRecord].map(
+    [
+      OutputEntry.lock, .logs, .inputs, .concepts, .conceptTable, .properties, .laterEdits, .endpoint,
+      .hostLaunchRecord,
+    ].map(
       \.rawValue)
     + BatchSystem.allCases.map(\.folderName)
     + [OutputEntry.activeHosts.rawValue, OutputEntry.hostsWithFiles.rawValue, WebServerState.tokenName, "keys"]

@@ -36,7 +36,7 @@ extension StudyDirectory {
       let lacksSwap =
         record.trial.runsSwapTest && test.versions[swap.name] == nil && test.obstacles[swap.name] == nil
         && test.totals[""]?[swap.quantities[0].rawValue] == nil
-      let steps = ((lacksSwap ? [Edit.Step(swap)] : []) + needed).filter {
+      let steps = ((lacksSwap ? [Edit.Step(swap.name)] : []) + needed).filter {
         stored.lastStage(of: $0, for: record) == ($0.stage == .first ? nil : .first)
       }
       return steps.isEmpty ? nil : (record, steps)
@@ -81,14 +81,13 @@ extension StudyDirectory {
 extension ExperimentAnalysis {
   /// Returns the steps that any arm needs. All arms take them, so that they get the same images.
   fileprivate func neededSteps(of stage: Edit.Stage, after stored: LaterEdits) -> [Edit.Step] {
-    guard settings.findsConcepts else { return [] }
-    let named = settings.ignored
-    let tests = arms.filter { !$0.included.isEmpty }.map(\.conceptTests)
-    return Edit.Step.all(stage, concepts: concepts?.concepts, named: named?.numbers ?? []).filter { step in
-      let isNamed = step.number.map { named?.numbers.contains($0) } ?? named?.hasFraming
+    cues.compactMap { cue in
+      guard var step = cue.change?.step else { return nil }
+      step.stage = stage
       // A stage that has begun is not decided again on its own results.
-      let hasBegun = arms.flatMap(\.included).contains { [stage, .rest].contains(stored.lastStage(of: step, for: $0)) }
-      return isNamed == true || hasBegun || tests.contains { $0.needs(stage, of: step.number) }
+      let hasBegun = arms.flatMap(\.included).contains { stored.lastStage(of: step, for: $0) == .rest }
+      let isUndecided = reliances.values.joined().contains { $0.cue.id == cue.id && $0.needsMoreEdits }
+      return stage == .first || settings.ignored?.contains(cue.name) == true || hasBegun || isUndecided ? step : nil
     }
   }
 }

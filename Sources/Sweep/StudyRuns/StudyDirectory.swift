@@ -116,11 +116,11 @@ package struct StudyDirectory: Sendable {
     guard datasets.allSatisfy({ $0.isValid(in: study) }) else {
       throw HeatsweepError("\(file.path): the file is damaged; \(fix)")
     }
-    let concepts = study.storedConcepts(in: url)
+    let all = study.storedCues(in: url)
     return datasets.map { stored in
-      guard let record = concepts.first(where: { $0.experiment == stored.experiment }) else { return stored }
+      guard let found = all[stored.experiment] else { return stored }
       var dataset = stored
-      dataset.add(record, named: study.experiments.first { $0.name == stored.experiment }?.ignored?.numbers ?? [])
+      dataset.add(found, named: study.experiments.first { $0.name == stored.experiment }?.ignored)
       return dataset
     }
   }

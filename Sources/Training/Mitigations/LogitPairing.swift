@@ -7,7 +7,7 @@ import Networks
 import Randomness
 
 /// Penalizes the change of the logits between an image and a copy with another shortcut: without its artifact, with the
-/// artifact or the background of another image, or with another framing.
+/// artifact or the background of another image, or with another property.
 struct LogitPairing: Mitigation {
   let settings: MitigationSettings
 
@@ -28,8 +28,20 @@ struct LogitPairing: Mitigation {
     _ random: inout RandomGenerator
   ) -> [Float]? {
     let format = masks.images.format
-    if let ignored = settings.ignored, ignored.hasFraming, ignored.numbers.isEmpty || random.uniform() < 0.5 {
-      return format.zoom(pixels, by: ImageFormat.zooms[random.uniform(below: ImageFormat.zooms.count)])
+    if let ignored = settings.ignored {
+      let edits = ignored.edits ?? []
+      let count = edits.count + (ignored.hasFraming ? 1 : 0)
+      if count > 0, ignored.numbers.isEmpty || random.uniform() < Double(count) / Double(count + 1) {
+        let index = count > 1 ? random.uniform(below: count) : 0
+        guard index < edits.count else {
+          return format.zoom(pixels, by: ImageFormat.zooms[random.uniform(below: ImageFormat.zooms.count)])
+        }
+        // A network may get a gray image in three channels.
+        let repeats = channels / format.channels
+        let own = stride(from: 0, to: pixels.count, by: repeats).map { pixels[$0] }
+        return edits[index].copy(of: own, format: format, using: &random).repeatingEach(repeats)
+      }
+      guard !ignored.numbers.isEmpty else { return nil }
     }
     let editor = RegionEditor(format, channels: channels)
     let own = region?()
@@ -88,8 +100,7 @@ struct LogitPairing: Mitigation {
   }
 
   func logitOffsets(of images: ImageDataset) -> [[Float]]? {
-    guard let ignored = settings.ignored, ignored.isAdjusted, let concepts = ignored.concepts else { return nil }
-    return GroupAdjustment.offsets(of: images, inGroups: concepts.groups(at: images.positions))
+    settings.ignored?.groups(at: images.positions).map { GroupAdjustment.offsets(of: images, inGroups: $0) }
   }
 }
 
@@ -114,8 +125,8 @@ extension MitigationKind {
     name: "logit_pairing", title: "logit pairing",
     definition: """
       the squared change of the logits between an image and a copy that lacks its artifact, has the artifact or the \
-      background of another image or, with `ignore: framing`, is zoomed; if enough training images \
-      contradict the concepts in `ignore`, `group_adjustment` for their presence is added
+      background of another image, or has another amount of a property in `ignore`; if enough training images \
+      contradict the cues in `ignore`, `group_adjustment` for them is added
       """,
     reference: """
       Garg, S., Perot, V., Limtiaco, N., Taly, A., Chi, E. H., Beutel, A. (2019). Counterfactual fairness in text \

@@ -5,6 +5,9 @@ struct LabeledLogits {
   var logits: [[Float]] = []
   var classes: [Int] = []
 
+  /// The patient of each image; empty for patients.
+  var patients: [Int] = []
+
   /// The mitigations' offsets to the logits; empty if there are none.
   var offsets: [[Float]] = []
 

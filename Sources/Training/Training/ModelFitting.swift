@@ -70,10 +70,12 @@ struct ModelFitting {
     let images = sets.validation
     let observations = try observations(of: .validation, in: sets, by: model)
     let offsets = trial.arm.mitigations.calibrationOffsets(of: images)
+    let patients = images.patients
     // A slice that shows nothing has the class of its patient only in name.
     for image in 0..<images.count where images.isUsed(image, for: .training) {
       all.images.logits.append(observations[image].logits)
       all.images.classes.append(images.classIndices[image])
+      all.images.patients.append(patients[image])
       if !offsets.isEmpty { all.images.offsets.append(offsets[image]) }
     }
     guard images.hasPatientClasses, sets.training.hasPatientClasses else { return }

@@ -1,3 +1,4 @@
+import Documents
 import Evaluation
 import Files
 import Foundation
@@ -125,6 +126,12 @@ package struct TrialTrainer {
     model.oodDetector = try OODDetectorFitting(trial: trial, images: images, features: features).detector(for: model)
     var result = TrialResult()
     if trial.isTested { result = try test(model, features, validator, preparation: trainers[0].preparation) }
+    if trial.fold == nil, trial.experiment.source.customDataset != nil {
+      let all = fit.validationLogits
+      let rows = all.patients.indices.uniqued { all.patients[$0] }
+      result.test?.validation = TestResult.Validation(
+        rows.map { model.rule(all.logits[$0]) }, classes: rows.map { all.classes[$0] })
+    }
     let file = try trial.safetensors(of: model, pretrained: weights).encoded()
     result.modelDigest = blake2b(file)
     try DurableFile.write(file, to: stagingDirectory.appending(path: TrialResult.weightsFileName).path)
@@ -154,9 +161,9 @@ package struct TrialTrainer {
     guard let unedited = result.test else { return result }
     var examples = try tester.examples(of: unedited, test, localizer: preparation.predictedRegions?.localizer)
     let context = editContext(for: model, unedited, features, validator.shared, validator.donors) { preparation }
-    for edit in trial.experiment.edits where !edit.isStaged {
+    for edit in trial.experiment.edits {
       let edited = try edit.run(context)
-      result.test?.add(edited, of: edit)
+      result.test?.add(edited, of: edit.name)
       examples.append(edited.examples)
     }
     if result.test?.versions[Edit.exchange.name] != nil {
@@ -190,6 +197,7 @@ package struct TrialTrainer {
       EditedImageClassifier(models: [model], isCancelled: delegate.isCancelled, shared: shared), images: test.images,
       predictedClasses: unedited.predictedClasses, seed: trial.imageSeed)
     context.sampleSize = trial.experiment.sampleSize
+    context.logits = unedited.logits
     context.donors = donors
     context.willEvaluate = features.progress.reportEvaluation
     context.swapTest = {

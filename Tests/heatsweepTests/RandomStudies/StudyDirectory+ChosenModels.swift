@@ -25,7 +25,8 @@ extension StudyDirectory {
       let set = experiment.testSets[0]
       let verdict = experiment.verdicts(on: set).first { $0.arm.name == used.name }?.verdict
       let isAboutModels =
-        set.metric.method == nil && experiment.shortcuts.isEmpty && experiment.source.customDataset != nil
+        set.metric.method == nil && experiment.shortcut == nil
+        && experiment.followedCues.allSatisfy({ $0.kind != .column }) && experiment.source.customDataset != nil
       try require(used.name == experiment.chosenArm.name, "`predict` uses \(used.name), which is not marked")
       try require(verdict != .worse || !isAboutModels, "\(used.name) is used, although it is worse")
       let reference = experiment.mainReference

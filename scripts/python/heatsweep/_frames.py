@@ -16,14 +16,14 @@ if TYPE_CHECKING:
 # Names are text even if they look like numbers, as the class "1" and the patient "007" do.
 TEXT = re.compile(
     r"trial_id|experiment|arm|match_id|test_set|split|file|patient|group|site|label|class|predicted|patient_predicted"
-    r"|column_.*|state|exclusion_reason|robustness_unreliability|image_digest|training_precision"
+    r"|cue|kind|evidence|column_.*|state|exclusion_reason|robustness_unreliability|image_digest|training_precision"
     r"|worker|worker_(device|cpu|instruction_set|build)")
 
 INTEGERS = re.compile(
     r"trial|replicate|fold|epoch|epochs|finished_epochs|tested_epoch|image|images|attempts|training_version"
     r"|worker_threads|.*_empty_count|batch_size|patience|grace_period|mitigation_delay_epochs|concept_.*")
 
-BOOLEANS = re.compile(r"final|included|has_mask|out_of_distribution")
+BOOLEANS = re.compile(r"final|follows|included|has_mask|out_of_distribution")
 
 
 def dtype(column: str) -> Any:

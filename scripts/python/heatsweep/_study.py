@@ -135,6 +135,11 @@ class Study:
         return read_frame(self._file("images.csv").read_bytes())
 
     @property
+    def cues(self) -> pandas.DataFrame:
+        """cues.csv: a row per arm and cue, with the fraction of the gap between the classes that the cue makes."""
+        return read_frame(self._file("cues.csv").read_bytes())
+
+    @property
     def concepts(self) -> pandas.DataFrame:
         """concepts.csv: a row per image, with 1 for each concept that it has."""
         if not (self.directory / "concepts.csv").exists():

@@ -51,13 +51,6 @@ package struct ScreenedColumn: Codable, Sendable, Equatable {
   /// The mutual information with the class over the training images, in bits.
   package var information: Double { mutualInformation(imageCounts) }
 
-  /// The index of the value that means "absent", such as `no` in a column `ruler`, or `nil` if there is no such value.
-  package var absence: Int? {
-    values.firstIndex {
-      ["no", "n", "false", "0", "0.0", "none", "absent", ImageColumn.unknown].contains($0.lowercased())
-    }
-  }
-
   /// Whether the column is reported as a possible shortcut: it is associated with the class, and not listed in
   /// `not_shortcuts`.
   package var isNamed: Bool { isAssociated && !isDismissed }
@@ -88,7 +81,10 @@ package struct ScreenedColumn: Codable, Sendable, Equatable {
   package var isContradicted: Bool { isContradicted(by: allPatientCounts) }
 
   /// Whether heatsweep may also train an arm that is adjusted for the column.
-  package var canBeAdjustedFor: Bool { canBecomeGroup && !determinesClass && isContradicted(by: patientCounts) }
+  package var canBeAdjustedFor: Bool { canBecomeGroup && isContradictedInTraining }
+
+  /// Whether enough training patients are exceptions to the association for an adjusted model to learn from.
+  package var isContradictedInTraining: Bool { !determinesClass && isContradicted(by: patientCounts) }
 
   /// Returns whether the count tables have the shape `[values.count][classCount]` and plausible counts. A column that
   /// was decoded from a file may not.

@@ -20,6 +20,9 @@ package struct Concept: Codable, Sendable, Equatable {
     self.isAssociated = isAssociated
   }
 
+  /// The name in tables.
+  package var name: String { "concept_\(number)" }
+
   package var bit: UInt8 { 1 << (number - 1) }
 }
 

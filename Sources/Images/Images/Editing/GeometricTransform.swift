@@ -13,6 +13,9 @@ struct GeometricTransform {
 
   private let crop: RandomCrop
 
+  /// Whether the pixels beyond the edges mirror the image, instead of being black.
+  private var isMirrored = false
+
   init(_ augmentation: Augmentation, height: Int, width: Int, using generator: inout RandomGenerator) {
     self.height = height
     self.width = width
@@ -31,7 +34,8 @@ struct GeometricTransform {
   }
 
   /// Creates the zoom about the center, which shrinks the image if `zoom` is below 1.
-  init(zoom: Double, height: Int, width: Int) {
+  init(zoom: Double, height: Int, width: Int, isMirrored: Bool) {
+    self.isMirrored = isMirrored
     self.height = height
     self.width = width
     flipsColumns = false
@@ -94,7 +98,7 @@ struct GeometricTransform {
     }
   }
 
-  /// Returns the transformed pixels by bilinear interpolation; black beyond the edges.
+  /// Returns the transformed pixels by bilinear interpolation.
   /// - Parameter values: height x width x channels, with 1 or 3 channels, from -1 (black) to 1 (white).
   func transformedPixels(_ values: [Float]) -> [Float] {
     let pixelCount = height * width
@@ -121,7 +125,9 @@ struct GeometricTransform {
   /// Writes each pixel of the transformed image, with its channels in one vector.
   @inline(__always) private func interpolate(read: (Int) -> SIMD4<Float>, write: (Int, SIMD4<Float>) -> Void) {
     @inline(__always) func pixel(_ row: Int, _ column: Int) -> SIMD4<Float> {
-      contains(row, column) ? read(row &* width &+ column) : SIMD4(repeating: -1)
+      if contains(row, column) { return read(row &* width &+ column) }
+      func mirrored(_ index: Int, _ count: Int) -> Int { max(min(abs(index), 2 * count - 2 - abs(index)), 0) }
+      return isMirrored ? read(mirrored(row, height) * width + mirrored(column, width)) : SIMD4(repeating: -1)
     }
 
     @inline(__always) func blend(_ first: SIMD4<Float>, _ second: SIMD4<Float>, at position: Int) -> SIMD4<Float> {
@@ -139,21 +145,11 @@ struct GeometricTransform {
 }
 
 extension ImageFormat {
-  /// The factors by which images are zoomed in and out, to test and to train against their framing.
+  /// The factors by which images are zoomed in and out, to train against their framing.
   package static let zooms = [8.0 / 7, 7.0 / 8]
 
-  /// Returns the pixels of an image, enlarged about its center by a factor. Beyond its edges, it is black.
-  package func zoom(_ pixels: [Float], by zoom: Double) -> [Float] {
-    GeometricTransform(zoom: zoom, height: height, width: width).transformedPixels(pixels)
-  }
-}
-
-extension ImageDataset {
-  /// Returns an image as a dataset of its own, after `ImageFormat.zoom`.
-  package func image(_ index: Int, zoomedBy zoom: Double) -> ImageDataset {
-    let transform = GeometricTransform(zoom: zoom, height: format.height, width: format.width)
-    return subset([index]).replacingImage(
-      pixels: transform.transformedPixels(pixels(of: index, channels: format.channels)),
-      mask: transform.transformedMask(mask(of: index)))
+  /// Returns the pixels of an image, enlarged about its center. Beyond its edges, it is black or mirrored.
+  package func zoom(_ pixels: [Float], by zoom: Double, isMirrored: Bool = false) -> [Float] {
+    GeometricTransform(zoom: zoom, height: height, width: width, isMirrored: isMirrored).transformedPixels(pixels)
   }
 }

@@ -18,9 +18,6 @@ package enum ImageProperty: String, CaseIterable {
 struct ImageProperties {
   private(set) var values: [ImageProperty: [Double]] = [:]
 
-  /// The median red, green and blue of the border.
-  private(set) var borderColor: [UInt8] = []
-
   /// The border is this fraction of each side.
   private static let borderDivisor = 16
 
@@ -98,7 +95,6 @@ struct ImageProperties {
       return [1, 5, 9].map { Double(sorted[$0 * (sorted.count - 1) / 10]) }
     }
     values[.borderColor] = percentiles.joined().map { $0 / Double(12 * channels) }
-    borderColor = (0..<3).map { UInt8(min(max(percentiles[min($0, channels - 1)][1], 0), 255)) }
   }
 
   /// Returns the parts that are at least half relevant. If objects are too small for that, returns the parts with the

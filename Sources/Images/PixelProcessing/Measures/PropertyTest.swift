@@ -96,8 +96,7 @@ package struct PropertyTest {
       guard let first = values.first, !first.isEmpty, values.contains(where: { $0 != first }),
         let own = predictions(for: cases, from: training, by: property), let accuracy = Self.accuracy(of: own)
       else { return nil }
-      let separation = ClassSeparation(
-        bestIn: own, classIndices: classIndices, borderColors: cases.map(\.properties.borderColor))
+      let separation = ClassSeparation(bestIn: own, classIndices: classIndices)
       let test = predictions(for: testCases, from: training, by: property)
       let againstRest = classIndices.firstIndex(of: separation.classIndex).flatMap { test?.oneVersusRest[$0] }
       let auroc = againstRest?.auroc.map { Estimate(value: $0.value, interval: againstRest?.normalInterval(of: $0)) }

@@ -118,34 +118,41 @@ package struct ModelAudit {
     var context = EditContext(
       EditedImageClassifier(models: pipeline.models), images: images, predictedClasses: result.predictedClasses, seed: 1
     )
+    context.logits = result.logits
     context.willEvaluate = { progress.update("Classifying \($0)") }
     if region != .nowhere, region != .masks || !images.format.masksMarkIrrelevantRegion {
       context.swapTest = { try swapTest(of: region, progress: progress) }
     }
-    let concepts = findConcepts(progress: progress)
-    var dataset = DatasetRecord(experiment: "", folds: [TestImages(images)])
-    if let concepts { dataset.add(concepts, named: []) }
+    let examined = ExaminedImages(testSet: images, seed: 1)
+    var finder = PropertyFinder()
+    var found = FoundCues(
+      concepts: findConcepts(in: examined, progress: progress),
+      properties: finder.record(of: examined, origin: "", seed: 1))
+    let cues = found.all(hasEdits: true)
+    found.properties?.examples = PropertyFinder.examples(of: cues, in: examined)
     var audit: Audit {
       Audit(
-        format: images.format, region: region, test: ModelTest(result, on: dataset.folds[0], format: images.format),
-        examples: examples, concepts: concepts, inference: inferenceFinding)
+        format: images.format, region: region, test: ModelTest(result, on: TestImages(images), format: images.format),
+        examples: examples, found: found, inference: inferenceFinding)
     }
-    let staged = Edit.Stage.allCases.flatMap { Edit.Step.all($0, concepts: concepts?.concepts) }
-    for step in Edit.all.filter({ !$0.isStaged }).map({ Edit.Step($0) }) + staged
-    where !step.edit.isStaged || audit.conceptTests.needs(step.stage, of: step.number) {
-      let edited = try step.run(context)
-      result.add(edited, of: step.edit)
-      examples.append(edited.examples)
+    func run(_ steps: [Edit.Step], stage: Edit.Stage = .first) throws {
+      for var step in steps {
+        step.stage = stage
+        let edited = try step.run(context)
+        result.add(edited, of: step.edit)
+        examples.append(edited.examples)
+      }
     }
+    try run(Edit.all.filter { $0.cues == nil }.map { Edit.Step($0.name) } + cues.compactMap(\.change?.step))
+    try run(audit.reliances.filter(\.needsMoreEdits).compactMap(\.cue.change?.step), stage: .rest)
     return (audit, decisions.oodLevels)
   }
 
   /// Returns the concepts of the test images; `nil`, with a warning, if DINOv2 is not available.
-  private func findConcepts(progress: ProgressLine) -> ConceptRecord? {
+  private func findConcepts(in examined: ExaminedImages, progress: ProgressLine) -> ConceptRecord? {
     do {
       try WeightsDownload.fetchConceptNetwork()
-      return try ConceptFinder([ExaminedImages(testSet: images, seed: 1)], seed: 1, cache: FeatureCache(directory: nil))
-      {
+      return try ConceptFinder([examined], seed: 1, cache: FeatureCache(directory: nil)) {
         progress.update("Looking for concepts: \($0)")
       }.records(origins: [""])[0]
     } catch {

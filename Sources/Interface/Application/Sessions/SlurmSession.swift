@@ -108,7 +108,7 @@ package struct SlurmSession {
 
   private var lacksConcepts: Bool {
     let study = session.studyRun.study
-    return study.experiments.count(where: \.findsConcepts) > study.storedConcepts(in: session.directory).count
+    return study.storedCues(in: session.directory).values.contains { $0.concepts == nil }
   }
 
   private var prologue: SlurmJob.Prologue {

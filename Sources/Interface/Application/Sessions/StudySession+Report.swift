@@ -54,6 +54,7 @@ extension StudyDirectory {
     defer { progress.update(nil) }
     let features = cache.makeFeatureCache { progress.print("warning: \($0)") }
     do {
+      try study.findProperties(in: url, datasets: datasets, heedStop: heedStop)
       try study.findConcepts(in: url, datasets: datasets, features: features, device: device, heedStop: heedStop)
     } catch let error where !(error is StudyControl.Stopped) {
       Logger.console.warning("the report has no concepts: \(error)")

@@ -111,25 +111,26 @@ package struct StudySource {
     return try StudyRun(study, file: file, directory: directory, datasets: datasets)
   }
 
-  /// Returns a run with the concepts that its arms name, which are found first if its output directory lacks them.
-  package func resolvingConcepts(of run: StudyRun, file: StudyFile, launch: LaunchConfiguration) throws -> StudyRun {
-    guard run.study.namesConcepts else { return run }
+  /// Returns a run with the cues that its arms name, which are found first if its output directory lacks them.
+  package func resolvingCues(of run: StudyRun, file: StudyFile, launch: LaunchConfiguration) throws -> StudyRun {
+    guard !run.study.ignoredCues.isEmpty else { return run }
     try OutputDirectory(run.directory).check()
     try StudyDirectory.checkForUnrelatedFiles(in: run.directory)
-    // The concepts of other images must not replace those of a stored study.
+    // The cues of other images must not replace those of a stored study.
     func origins(_ study: Study) -> Set<String> {
-      Set(study.experiments.map { "\($0.name) \(study.originOfConcepts(in: $0))" })
+      Set(study.experiments.map { "\($0.name) \(study.originOfCues(in: $0))" })
     }
     if let stored = StudyRun.storedStudy(in: run.directory), !origins(stored).isSubset(of: origins(run.study)) {
       try run.requireOnlyGrowth()
     }
-    let areNew = run.study.storedConcepts(in: run.directory).isEmpty
+    let areNew =
+      run.study.namesConcepts && run.study.storedCues(in: run.directory).values.allSatisfy { $0.concepts == nil }
     let features = launch.options.cache.makeFeatureCache { Logger.console.warning("\($0)") }
-    let records = try run.study.findConceptsBeforeTrials(
+    try run.study.findCuesBeforeTrials(
       in: run.directory, datasets: run.datasets, features: features,
       device: DeviceRequest(for: run.study, launch: launch))
     if areNew { Logger.console.notice("the concepts are new; check in the report that `ignore` names those you mean") }
-    let study = try run.study.resolvingConcepts(records, datasets: run.datasets)
+    let study = try run.study.resolvingCues(run.study.storedCues(in: run.directory), datasets: run.datasets)
     return try StudyRun(study, file: file, directory: run.directory, datasets: run.datasets)
   }
 

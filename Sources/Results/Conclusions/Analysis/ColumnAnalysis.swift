@@ -3,26 +3,8 @@ import Statistics
 import Studies
 import TrialResults
 
-/// The accuracy of an experiment's arms for each value of a metadata column, and tests of whether the arms' predictions
-/// depend on that column.
+/// The accuracy of an experiment's arms for each value of a metadata column.
 package struct ColumnAnalysis: Sendable {
-  /// The effect of one value of the column on an arm's predictions: how much more often the arm predicts the classes
-  /// associated with the value for images that have the value, compared with images of the same true class that do not
-  /// have it.
-  package struct Effect: Encodable, Sendable {
-    package let arm: String
-    package let value: String
-
-    /// The rate at which the associated classes are predicted for images with the value, minus the rate for images
-    /// without the value. It ranges from -1 to 1.
-    package let difference: Double
-
-    /// The p-value after Bonferroni's correction for all values, columns, arms and labels that are tested.
-    package let p: Double
-
-    package var isSignificant: Bool { p < significanceLevel }
-  }
-
   /// The test images that have one combination of true class and column value.
   package struct Cell: Encodable, Sendable, Equatable {
     package let className: String
@@ -40,27 +22,16 @@ package struct ColumnAnalysis: Sendable {
   /// The cells that have test images, sorted by class and then by column value.
   package let cells: [Cell]
 
-  /// For each tested arm, the effect with the smallest p-value. The list is empty if the column is not associated with
-  /// the class, or if no class has test images with different values of the column.
-  package let effects: [Effect]
-
   /// Returns an analysis of each column whose values are known for the test images.
-  /// - Parameter tested: the names of the arms whose predictions are tested for a dependence on the columns.
-  static func all(of columns: [ScreenedColumn], arms: [ArmAnalysis], tested: [String]) -> [ColumnAnalysis] {
+  static func all(of columns: [ScreenedColumn], arms: [ArmAnalysis]) -> [ColumnAnalysis] {
     guard !columns.isEmpty else { return [] }
     let predictions = arms.map { (name: $0.name, pooled: PooledPredictions($0.included, in: $0.table)) }
-    let source = arms[0].source
-    let testCount = columns.count { $0.isNamed && $0.variesWithinClass } * tested.count * source.labelCount
-    return columns.compactMap {
-      ColumnAnalysis($0, of: source, predictions: predictions, tested: tested, testCount: testCount)
-    }
+    return columns.compactMap { ColumnAnalysis($0, of: arms[0].source, predictions: predictions) }
   }
 
   /// Returns `nil` if no model has predictions for images whose values in the column are known.
   private init?(
-    _ column: ScreenedColumn, of source: ImageSource, predictions: [(name: String, pooled: PooledPredictions)],
-    tested: [String],
-    testCount: Int
+    _ column: ScreenedColumn, of source: ImageSource, predictions: [(name: String, pooled: PooledPredictions)]
   ) {
     let valueCount = column.values.count
     let arms = predictions.compactMap { name, pooled in
@@ -79,22 +50,6 @@ package struct ColumnAnalysis: Sendable {
         imageCount: images.count,
         patientCount: complete.pooled.patientCount(of: images), accuracies: Dictionary(uniqueKeysWithValues: accuracies)
       )
-    }
-    let contrasts = column.isNamed ? ColumnContrast.all(counts: column.imageCounts, absence: column.absence) : []
-    // If each fold holds out a site, the folds' models were trained on different sites and would differ even on
-    // identical images. Images are then compared only within the same fold.
-    let foldStride = source.customDataset?.settings.folds == .sites ? source.format.classes.count : 0
-    effects = arms.filter { tested.contains($0.name) }.compactMap { name, pooled, values, _ in
-      let strata = zip(pooled.foldIndices, pooled.classes).map { $0 * foldStride + $1 }
-      let all = contrasts.compactMap { contrast in
-        contrast.effect(on: pooled.predictions, values: values, strata: strata, patients: pooled.patients).map {
-          (contrast, $0)
-        }
-      }
-      return all.min { $0.1.p < $1.1.p }.map { contrast, test in
-        let p = min(test.p * Double(max(testCount, 1) * all.count), 1)
-        return Effect(arm: name, value: column.values[contrast.value], difference: test.value, p: p)
-      }
     }
   }
 

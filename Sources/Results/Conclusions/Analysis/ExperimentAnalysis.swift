@@ -2,6 +2,8 @@ import Attribution
 import Datasets
 import Documents
 import Evaluation
+import Images
+import Statistics
 import Studies
 import TrialResults
 
@@ -23,9 +25,13 @@ package struct ExperimentAnalysis: Sendable {
   /// into several arms by a list of values, they are sorted by validation score, the best first.
   private let references: [ArmAnalysis]
 
-  /// The analyses of the metadata columns, and the shortcuts that were found. Both are empty while trials are pending.
+  /// The analyses of the metadata columns, and the region that is a shortcut. Neither exists while trials are pending.
   package private(set) var columns: [ColumnAnalysis] = []
-  package private(set) var shortcuts: [Shortcut] = []
+  package private(set) var shortcut: Shortcut?
+
+  /// The cues, and their ranking for each arm with a model, by its name. Both are empty while trials are pending.
+  package private(set) var cues: [Cue] = []
+  package private(set) var reliances: [String: [Reliance]] = [:]
 
   /// The metrics that measure resistance to a shortcut which the reference relies on, or which the user has marked.
   private(set) var shortcutMetrics: [Metric] = []
@@ -62,11 +68,19 @@ package struct ExperimentAnalysis: Sendable {
     metrics = Self.reportedMetrics(leaderboard.experiment, planned).filter(arms.haveValues)
     references = Self.references(among: arms, in: planned, ranked: ranked)
     // The reference alone decides what the verdicts are about, since the choice of an arm follows from them.
-    if isFinished { findShortcuts(in: study) }
+    if isFinished {
+      testCues(in: study)
+      shortcut = Shortcut(of: [mainReference], in: name)
+    }
+    let group = screening.columns.first { $0.name == screening.group && $0.isNamed }?.name
+    let followsGroup = reliances[mainReference.name, default: []].contains {
+      $0.cue.name == group && $0.real?.p ?? 1 < significanceLevel
+    }
     let isMarked = source.customDataset == nil || source.format.masksMarkIrrelevantRegion
     shortcutMetrics =
       settings.metricsOfIgnored(in: arms)
-      + (shortcuts.compactMap(\.metric) + (isMarked ? [.robustAccuracy] : [])).filter(arms.haveValues)
+      + [followsGroup ? Metric(.worstGroupAccuracy) : nil, shortcut?.metric, isMarked ? .robustAccuracy : nil]
+      .compactMap(\.self).filter(arms.haveValues)
     testSets = makeTestSets(named: stated)
     comparisons = testSets.flatMap { comparisons(on: $0, planned: planned, areDefaults: study.comparisons.isEmpty) }
   }
@@ -80,7 +94,7 @@ package struct ExperimentAnalysis: Sendable {
     if isFinished { challenges = challenges(to: favorite, margin: margin) }
     choice = ModelChoice(in: self, favorite: favorite, among: candidates)
     defeats = externalDefeats(margin: margin)
-    if isFinished, chosenArm.name != mainReference.name { findShortcuts(in: study) }
+    if isFinished { shortcut = Shortcut(of: [mainReference, chosenArm].uniqued(by: \.name), in: name) }
   }
 
   package var settings: Experiment { leaderboard.experiment }
@@ -95,9 +109,11 @@ package struct ExperimentAnalysis: Sendable {
     return screening
   }
 
+  package var concepts: ConceptRecord? { dataset?.found.concepts }
+
   package func hasValues(_ metric: Metric) -> Bool { arms.haveValues(of: metric) }
 
-  private mutating func findShortcuts(in study: Study) {
+  private mutating func testCues(in study: Study) {
     let labels = study.experiments.filter { $0.baseName == settings.baseName }.map(\.name)
     let ofLabels = mainReference.table.datasets.filter { labels.contains($0.experiment) }.flatMap(
       \.screening.columns)
@@ -108,17 +124,31 @@ package struct ExperimentAnalysis: Sendable {
         && ![.property, .site].contains(column.kind)
         && column.name != screening.group
     }.map(\.name).uniqued().sorted()
-    let tested = [mainReference, chosenArm].uniqued(by: \.name)
-    columns = ColumnAnalysis.all(
-      of: screening.columns.filter { !labelCopies.contains($0.name) }, arms: arms, tested: tested.map(\.name))
-    shortcuts = Shortcut.all(of: tested, in: self)
+    columns = ColumnAnalysis.all(of: screening.columns.filter { !labelCopies.contains($0.name) }, arms: arms)
+    cues = (dataset?.cues(hasEdits: settings.findsConcepts) ?? []).filter {
+      $0.kind != .column || !labelCopies.contains($0.name)
+    }
+    for arm in arms where !cues.isEmpty && !arm.included.isEmpty {
+      reliances[arm.name] = [Reliance](
+        on: cues, folds: testsByFold(of: arm),
+        validationAccuracy: source.foldCount == nil ? arm.validationAccuracy() : nil,
+        labelCount: source.labelCount)
+    }
   }
 
-  /// The names of the image properties that predict the class with almost no exceptions. The list is empty if a
-  /// shortcut was found, since a shortcut is the more informative finding.
+  func testsByFold(of arm: ArmAnalysis) -> [[ModelTest]] {
+    let byFold = Dictionary(grouping: arm.included) { $0.trial.fold ?? 0 }
+    return (0..<(source.foldCount ?? 1)).map { byFold[$0, default: []].compactMap { arm.tested($0) } }
+  }
+
+  /// The names of the image properties that predict the class with almost no exceptions, and that no edit has tested.
+  /// The list is empty if a region or a column is followed, which is the more informative finding.
   package var confoundedProperties: [String] {
-    guard shortcuts.isEmpty else { return [] }
+    let followed = followedCues.map(\.name)
+    guard shortcut == nil, !columns.contains(where: { followed.contains($0.column.name) }) else { return [] }
+    let edited = reliances[chosenArm.name, default: []].filter { $0.edited != nil }.map(\.cue.name)
     return columns.map(\.column).filter { $0.kind == .property && $0.isNamed && !$0.isContradicted }.map(\.name)
+      .filter { !edited.contains($0) }
   }
 
   // MARK: The choice of the model
@@ -152,9 +182,7 @@ package struct ExperimentAnalysis: Sendable {
     let lacksEvidence = arms.flatMap(\.records).compactMap(\.result?.test?.failedMaskCheck).contains {
       source.customDataset != nil && ($0 != .fewMasks || !worstCases.contains(.swapAccuracy))
     }
-    // Until the tests of what the user has named have run, only the accuracy is known, which the shortcut raises.
-    let lacksTests = experiment.ignored != nil && experiment.metricsOfIgnored(in: arms).isEmpty
-    let doubtful = (lacksEvidence || lacksTests) && experiment.evaluation.metric == .score
+    let doubtful = lacksEvidence && experiment.evaluation.metric == .score
     let undecidable = [set.overall, set.accuracy, Metric(.selectionScore), .swapAccuracy].filter {
       !stated.contains($0)
     }
@@ -250,9 +278,11 @@ package struct ExperimentAnalysis: Sendable {
   /// experiments do not use these, since each label may have different shortcuts.
   private func makeTestSets(named: [Metric]) -> [TestSet] {
     let named = named + (settings.evaluation.metric == .score ? [] : [selectionMetric])
+    // An arm that is trained on pairs passes their edit by construction.
+    let trainedOn = [Metric(.pasted), Metric(.framingAccuracy)]
     let preferred =
       named.filter { !$0.scope.contains(.external) }
-      + (arms.count > 1 && source.labelCount == 1 ? shortcutMetrics : [])
+      + (arms.count > 1 && source.labelCount == 1 ? shortcutMetrics.filter { !trainedOn.contains($0) } : [])
     let ofPredictions = named.prefix(1).filter { Quantity.predictionQuantities.contains($0.quantity) }
     let external =
       named.filter { $0.scope.contains(.external) }

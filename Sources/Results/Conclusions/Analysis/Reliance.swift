@@ -1,76 +1,70 @@
 import Evaluation
 import Statistics
-import Studies
 import TrialResults
 
-/// The test of whether an arm relies on a region of the images: how far its accuracy falls if that region is edited to
-/// indicate a wrong class.
-package struct Reliance: Encodable, Sendable, Equatable {
-  /// The metric that measures the accuracy on the images whose region indicates a wrong class.
-  package let metric: Metric
+/// How far a cue moves a model's logits, as a fraction of the gap between the classes.
+package struct Reliance: Sendable {
+  /// The fraction from which a cue matters. Nearly every edit moves the logits a little.
+  package static let minFraction = 0.1
 
-  /// The accuracy on comparable images that do not mislead, minus the accuracy on the misleading images. A large drop
-  /// means that the arm relies on the region.
-  package let drop: Drop
+  package struct Test: Encodable, Sendable, Equatable {
+    package enum Evidence: String, Encodable, Sendable {
+      /// The slope of the logits on the cue's value, among real images of one class.
+      case association
 
-  /// See `Drop.isFromSpreadEvidence`.
-  package let isFromSpreadEvidence: Bool
+      /// The change of the logits from a control to an edited image.
+      case edit
+    }
 
-  private enum CodingKeys: CodingKey {
-    case metric, drop
+    package let evidence: Evidence
+
+    /// The fraction with its 95 % interval.
+    package let fraction: Estimate
+
+    /// The p-value after Bonferroni's correction for all tests of the model and all labels.
+    package let p: Double
+
+    /// The accuracy where the cue agrees or with the control, and where it misleads; `nil` if either is unknown.
+    package let accuracy: Drop?
+
+    package var isLarge: Bool { fraction.value >= Reliance.minFraction }
+    package var isFollowed: Bool { isLarge && p < significanceLevel }
   }
 
-  /// Whether the arm is shown to rely on something that only the region has.
-  package var isShown: Bool { drop.isLarge && !isFromSpreadEvidence }
+  package let cue: Cue
 
-  /// Returns `nil` if the arm has no results on misleading images, or none on images to compare them with.
-  package init?(of arm: ArmAnalysis) {
-    let source = arm.source
-    let variants = source.misleadingVariants.map { Metric(.accuracy(on: $0)) }
-    let edited = [.swapAccuracy, .robustAccuracy].first { arm.mean(of: $0) != nil } ?? arm.lowest(of: variants)
-    guard let metric = source.hasMisleadingTestImages ? arm.scoreMetrics.accuracy : edited else { return nil }
-    let testCount = source.labelCount
-    let control =
-      if metric == .swapAccuracy {
-        // The control images are pasted together like the swapped images, so both have the same editing artifacts. The
-        // difference of their accuracies is the background gap of Xiao et al. (2021).
-        arm.scores(of: .swapControlAccuracy).mean(testCount: testCount)
-      } else if source.hasMisleadingTestImages {
-        arm.validationAccuracy(testCount: testCount)
-      } else {
-        arm.controlOfRobustAccuracy.mean(testCount: testCount)
-          ?? arm.scores(of: arm.scoreMetrics.accuracy).mean(testCount: testCount)
-      }
-    let misled = arm.scores(of: metric).mean(testCount: testCount)
-    guard let drop = Drop(from: control, to: misled) else { return nil }
-    self.metric = metric
-    self.drop = drop
-    let tests = metric == .swapAccuracy ? arm.included.compactMap { arm.test(of: $0) } : []
-    isFromSpreadEvidence = drop.isFromSpreadEvidence(in: tests, swapped: misled, chance: source.chanceAccuracy)
+  /// The test on real images; `nil` if the cue varies in too few of them, or the model sees no gap.
+  package let real: Test?
+
+  /// The test on edited images; `nil` likewise.
+  package let edited: Test?
+
+  /// The test with the larger fraction, among those that show reliance if any does.
+  package var deciding: Test? {
+    [real, edited].compactMap(\.self).max {
+      ($0.isFollowed ? 1 : 0, $0.fraction.value) < ($1.isFollowed ? 1 : 0, $1.fraction.value)
+    }
+  }
+
+  package var isFollowed: Bool { deciding?.isFollowed == true }
+
+  /// Whether the fraction is large, significantly or not.
+  package var isLarge: Bool { deciding?.isLarge == true }
+
+  /// Whether more edited images could change the cue's fraction, or whether it is followed.
+  package var needsMoreEdits: Bool {
+    edited?.fraction.interval?.upper ?? 1 > (real?.isFollowed == true ? real?.fraction.value ?? 0 : Self.minFraction)
   }
 }
 
-extension ArmAnalysis {
-  /// The accuracy on the images of the robust accuracy with regions of their own class. Results of heatsweep 3.0 and of
-  /// demos lack that control. The same images then serve unedited, although they may mislead already.
-  fileprivate var controlOfRobustAccuracy: ModelScores {
-    let control = Metric(.robustControlAccuracy)
-    guard mean(of: control) == nil else { return scores(of: control) }
-    return table.scores(of: included, by: Metric(.balancedAccuracy)) {
-      $0.subset($0.outcomes(for: .robustAccuracy)?.images ?? [])
-    }
-  }
-}
-
-extension Drop {
-  /// Returns whether this gap of a swap test comes from evidence that is spread over the whole image, such as a
-  /// texture. Another class's center then misleads at least half as much as its border, and the border, which is the
-  /// smaller part, does not overrule the center.
-  func isFromSpreadEvidence(in tests: [ModelTest], swapped: Estimate?, chance: Double) -> Bool {
-    let gaps = tests.compactMap { test -> Double? in
-      let accuracies = Metric.Quantity.mirrorAccuracies.compactMap { test.score(of: Metric($0))?.value }
-      return accuracies.count == 2 ? accuracies[0] - accuracies[1] : nil
-    }
-    return size > Self.tolerance && gaps.mean ?? 0 >= size / 2 && swapped?.interval?.upper ?? 0 >= chance
+extension [Reliance] {
+  /// Tests some models of one arm for all cues, and ranks these by decreasing fraction.
+  /// - Parameters:
+  ///   - folds: what the models of each fold did.
+  ///   - validationAccuracy: their balanced accuracy on validation images, unless the test images are like these.
+  init(on cues: [Cue], folds: [[ModelTest]], validationAccuracy: Estimate? = nil, labelCount: Int = 1) {
+    let tester = CueTester(cues, folds: folds, validationAccuracy: validationAccuracy, labelCount: labelCount)
+    let all = cues.map { Reliance(cue: $0, real: tester.real($0), edited: tester.edited($0)) }
+    self = all.sorted { $0.deciding?.fraction.value ?? -.infinity > $1.deciding?.fraction.value ?? -.infinity }
   }
 }

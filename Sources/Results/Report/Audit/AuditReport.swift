@@ -67,13 +67,12 @@ package struct AuditReport {
     let confusion = MeanConfusion(audit.counted.outcomes).table(
       classes: audit.format.classes, caption: "Confusion matrix on \(testSetTitle). ")
     let (purpose, command) = nextStep
-    let pictures = try audit.concepts.flatMap {
-      try ConceptFigure(record: $0, illustrated: $0, format: audit.format, className: className(at:))
-        .figure(followed: audit.following?.concepts ?? []).map(introduced)
-    }
-    let tests = ConceptFigure.table(of: audit.concepts?.concepts.all ?? [], tests: [(model, audit.conceptTests)])
+    let pictures = try CueFigure(
+      found: audit.found, illustrated: audit.found.concepts, format: audit.format, className: className(at:)
+    ).figure(of: audit.reliances).map(introduced)
+    let tests = CueTable(models: [(model, audit.reliances)]).table
     let sections = [
-      Section(id: "concepts", title: "Concepts", blocks: [pictures].blocks + [.table(tests)]),
+      Section(id: "cues", title: "Cues", blocks: [pictures].blocks + [.table(tests)]),
       Section(id: "confusion", title: "Confusion matrix", blocks: [.table(confusion), .table(metricTable)]),
       Section(id: "errors", title: "Most confident errors", blocks: try errorBlocks(maps.filter { $0.isError })),
       Section(id: "heatmaps", title: "Heatmaps", blocks: try heatmapBlocks(maps.filter { !$0.isError })),
@@ -178,7 +177,7 @@ package struct AuditReport {
   /// A sentence or two for each finding.
   private var sentences: [String] {
     audit.findings.flatMap(sentences(about:))
-      + (audit.concepts == nil ? ["The search for concepts (which needs DINOv2) has not run."] : [])
+      + (audit.found.concepts == nil ? ["The search for concepts (which needs DINOv2) has not run."] : [])
   }
 
   /// The recommended next step: a phrase that states its purpose, and the command to run.
@@ -204,7 +203,7 @@ package struct AuditReport {
     case .background where audit.region.centerBox != nil:
       ("train on the model’s training images, without their border", "heatsweep run FOLDER --ignore border")
     case .background: ("train on the model’s training images, with masks of what matters", "heatsweep run FOLDER")
-    case .accuracy where audit.concepts == nil: ("add the missing tests", command)
+    case .accuracy where audit.found.concepts == nil: ("add the missing tests", command)
     case .accuracy: ("test on images from another source", "heatsweep test \(model.shellWord) FOLDER")
     }
   }

@@ -7,20 +7,20 @@ import Statistics
 import Studies
 import TrialResults
 
-/// The section with the tests for shortcuts: edited regions, screened columns, and the results by group and by site.
+/// The section with the tests for shortcuts: edited regions, and the results by group and by site.
 struct ShortcutSection {
   let analysis: Analysis
 
   var section: Section {
     let explanations = analysis.tasks.filter { !$0.hasLabels }.map(\.experiments[0].source.description.explanation)
       .uniqued()
-    let example = analysis.experiments.flatMap(\.shortcuts).compactMap(\.column).first
+    let example = analysis.experiments.flatMap(\.followedCues).first { $0.kind == .column }?.name
     let disclaimer = example.map { Block.paragraph(RichText(markingCodeIn: ColumnScreening.disclaimer(example: $0))) }
     let groups = Block.details(
       summary: "Results by group and site",
       analysis.stacked { [groupTable(of: $0)] } + analysis.stacked { [siteTable(of: $0)] })
     let coverage = zip(analysis.tasks, analysis.conclusions).compactMap { $0.coverageNote(for: $1) }.uniqued()
-    let tables = analysis.stacked { [relianceTable(of: $0)] } + analysis.stacked { [columnTable(of: $0)] }
+    let tables = analysis.stacked { [relianceTable(of: $0)] }
     return Section(
       id: "shortcuts", title: "Tests for shortcuts",
       blocks: explanations.map(Block.note) + coverage.map { .paragraph(RichText(markingCodeIn: $0)) } + tables
@@ -41,7 +41,7 @@ struct ShortcutSection {
         .number("drop (95\u{A0}% CI)", isHiddenOnPhones: true), .text("relies on it"),
       ],
       rows: experiment.arms.compactMap { arm in
-        Reliance(of: arm).map { reliance in
+        RegionTest(of: arm).map { reliance in
           let drop = reliance.drop
           let accuracies: [RichText] = [
             .arm(arm), RichText(reliance.region(in: source)), RichText(NumberText.percent(drop.before)),
@@ -58,34 +58,10 @@ struct ShortcutSection {
       })
   }
 
-  /// The table of the dataset columns that are reported as possible shortcuts, with their effects on each arm's
-  /// predictions.
-  private func columnTable(of experiment: ExperimentAnalysis) -> Table {
-    let rows = experiment.columns.filter(\.column.isNamed)
-      .flatMap { analysis -> [[RichText]] in
-        let name = RichText(analysis.column.name)
-        guard !analysis.effects.isEmpty else { return [[name, "", "", "", "", "cannot be tested"]] }
-        return analysis.effects.map { effect in
-          let texts = [
-            effect.arm, effect.value, NumberText.signed(100 * effect.difference, 1), NumberText.probability(effect.p),
-          ]
-          return [name] + texts.map { RichText($0) } + [effect.isSignificant ? .strong("yes") : "not shown"]
-        }
-      }
-    return Table(
-      caption: """
-        Columns and image properties that are associated with the class. The effect is how much more often, in points, \
-        test images with the value get the associated class than other images of their true class.
-        """,
-      columns: [
-        .text("column"), .text("arm"), .text("value"), .number("effect"), .number("corrected p"), .text("relies on it"),
-      ], rows: rows)
-  }
-
   private func groupTable(of experiment: ExperimentAnalysis) -> Table {
     let maxCount = 200
     let unit = experiment.chosenArm.unitNoun
-    let names = [experiment.screening.group] + experiment.shortcuts.map(\.column)
+    let names = [experiment.screening.group] + experiment.followedCues.map(\.name)
     let rows = experiment.columns.filter { names.contains($0.column.name) }.flatMap { analysis in
       analysis.cells.prefix(maxCount).map { cell in
         [

@@ -74,7 +74,7 @@ struct Summary: Encodable {
   struct ColumnSummary: Encodable {
     let experiment: String
     let name: String
-    let effects: [ColumnAnalysis.Effect]
+
     let cells: [ColumnAnalysis.Cell]
   }
 
@@ -131,7 +131,7 @@ struct Summary: Encodable {
     labels = analysis.tasks.filter(\.hasLabels).flatMap(LabelSummary.all)
     columns = analysis.experiments.flatMap { experiment in
       experiment.columns.map {
-        ColumnSummary(experiment: experiment.name, name: $0.column.name, effects: $0.effects, cells: $0.cells)
+        ColumnSummary(experiment: experiment.name, name: $0.column.name, cells: $0.cells)
       }
     }
     warnings = report.warnings

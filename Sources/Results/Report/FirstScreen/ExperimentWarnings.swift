@@ -49,9 +49,9 @@ struct ExperimentWarnings {
   }
 
   private var datasetWarnings: [Warning] {
-    // If a column is already reported as a shortcut or a confounder, the weaker warning that it could be a shortcut is
+    // If a cue is already reported as followed or as a confounder, the weaker warning that it could be a shortcut is
     // dropped.
-    let found = experiment.shortcuts.compactMap(\.column) + experiment.confoundedProperties
+    let found = experiment.followedCues.map(\.name) + experiment.confoundedProperties
     let own = (experiment.dataset?.warnings ?? []).filter {
       $0.canOverturnConclusion && !found.contains($0.column ?? "")
     }
@@ -169,23 +169,16 @@ struct ExperimentWarnings {
     var texts: [String] = []
     // A model that guesses has found no evidence anywhere.
     for arm in [experiment.mainReference, chosenArm].uniqued(by: \.name)
-    where Reliance(of: arm)?.isFromSpreadEvidence == true && experiment.isAboveChance(arm.name, on: testSets[0]) {
+    where RegionTest(of: arm)?.isFromSpreadEvidence == true && experiment.isAboveChance(arm.name, on: testSets[0]) {
       texts.append(BorderText.spreadEvidence(usedBy: arm.quotedName))
     }
-    if let reliance = Reliance(of: chosenArm), !reliance.isFromSpreadEvidence, reliance.drop.isUndecided {
+    if let reliance = RegionTest(of: chosenArm), !reliance.isFromSpreadEvidence, reliance.drop.isUndecided {
       texts.append(
         """
         \(chosenArm.quotedName) may rely on \(reliance.region(in: source)). \
         \(reliance.evidence(about: "it", in: source))
         """
       )
-    }
-    texts += experiment.suspectedConcepts.map { number, drop in
-      """
-      \(chosenArm.quotedName) may follow concept \(number), which misleads in the test images. \
-      Pasting it into images of another class lowers the accuracy from \(NumberText.percent(drop.before)) to \
-      \(NumberText.percent(drop.after)), which is not significant.
-      """
     }
     let uncontradicted = experiment.columns.map(\.column).filter {
       $0.kind != .property && $0.isNamed && !$0.isContradicted
@@ -194,12 +187,12 @@ struct ExperimentWarnings {
       ("These columns repeat the labels, and so cannot be tested as shortcuts", experiment.labelCopies),
       (
         "Reliance on these columns cannot be tested, since too few patients break their association with the class",
-        uncontradicted.map(\.name).filter { !experiment.shortcuts.map(\.column).contains($0) }
+        uncontradicted.map(\.name).filter { !experiment.followedCues.map(\.name).contains($0) }
       ),
     ]
     texts += untestable.filter { !$1.isEmpty }.map { "\($0): \($1.map(\.inQuotes).shortList(maxCount: 4))." }
     let lacksTest =
-      Reliance(of: chosenArm) == nil && experiment.settings.scoreIncludesRobustness && experiment.choice != nil
+      RegionTest(of: chosenArm) == nil && experiment.settings.scoreIncludesRobustness && experiment.choice != nil
     if let reason = arms.obstacle(to: .robustAccuracy) ?? (lacksTest ? .noRegions : nil) {
       let state = experiment.hasValues(.robustAccuracy) ? "may be lower than the measured value" : "is unknown"
       texts.append("The robust accuracy \(state): \(reason.text).")

@@ -52,7 +52,7 @@ extension TaskAnalysis {
     case .shortcut(let shortcut):
       return sentences(about: shortcut)
     case .follows(let following):
-      let all = following.sentences(about: subject([following.arm]))
+      let all = following.sentences(about: subject([following.arm])) { example(of: $0, in: following) }
       return [claim(all[0], about: following.experiment)] + all.dropFirst()
     case .generalizationGap(let gap):
       let (place, origin) =
@@ -106,7 +106,7 @@ extension TaskAnalysis {
     case .region(let reliance):
       let arms = experiments.first { $0.name == shortcut.experiment }?.arms ?? []
       let others = shortcut.arms.dropFirst().compactMap { name in
-        arms[named: name].flatMap(Reliance.init).map {
+        arms[named: name].flatMap(RegionTest.init).map {
           "\(subject([name]).capitalizedStart) then gets \(NumberText.percent($0.drop.after))."
         }
       }
@@ -114,23 +114,21 @@ extension TaskAnalysis {
         claim("\(start) \(reliance.region(in: source)).", about: shortcut.experiment),
         reliance.evidence(about: model, in: source),
       ] + others + (shortcut.isBorder(in: source) ? [BorderText.meaning] : [])
-    case .column(let name, let high, let low):
-      let isProperty = experiments.flatMap(\.columns).contains { $0.column.name == name && $0.column.kind == .property }
-      let object = isProperty ? "the \(name) of the images" : "the column \(name.inQuotes)"
-      let counts = [high, low].map {
-        "\(Int(($0.accuracies[arm, default: 0] * Double($0.imageCount)).rounded())) of \($0.imageCount)"
-      }
-      let values = [high, low].map {
-        isProperty ? "with \(name) \($0.value)" : "if \($0.value.written(withColumn: name))"
-      }
-      return [
-        claim("\(start) \(object), a possible shortcut.", about: shortcut.experiment),
-        """
-        For \(source.className(high.className).inQuotes), \(model) gets \(counts[0]) images right \(values[0]), but \
-        \(counts[1]) right \(values[1]).
-        """,
-      ]
     }
+  }
+
+  private func example(of name: String, in following: Following) -> String? {
+    let column = experiments.first { $0.name == following.experiment }?.columns.first { $0.column.name == name }
+    guard let (high, low) = column?.gap(of: following.arm) else { return nil }
+    let accuracies = [high, low].map { $0.accuracies[following.arm, default: 0] }
+    let counts = zip([high, low], accuracies).map {
+      "\(Int(($1 * Double($0.imageCount)).rounded())) of \($0.imageCount)"
+    }
+    let text = """
+      for \(source.className(high.className).inQuotes), it gets \(counts[0]) images right if \
+      \(high.value.written(withColumn: name)), but \(counts[1]) if \(low.value.written(withColumn: name))
+      """
+    return accuracies[0] > accuracies[1] ? text : nil
   }
 
   private func sentence(about difference: Difference, isAdvised: Bool) -> String {
@@ -151,7 +149,7 @@ extension TaskAnalysis {
   }
 }
 
-extension Reliance {
+extension RegionTest {
   func region(in source: ImageSource) -> String {
     metric == .swapAccuracy ? "the \(source.region.backgroundNoun)" : source.shortcut
   }

@@ -1,41 +1,56 @@
 import Conclusions
-import Files
-import Statistics
+import Documents
+import Evaluation
 
 extension Following {
-  /// Returns the claim about a model, which does not begin with a capital, and the sentences with its evidence.
-  func sentences(about model: String) -> [String] {
-    let things = [concepts.isEmpty ? nil : Self.title(of: concepts), framing.map { _ in "the framing" }].compactMap(
-      \.self)
-    let object = things.joined(separator: concepts.count > 1 ? ", and " : " and ")
-    let isPlural = isNamed && concepts.count > 1
-    let tested = Self.title(of: isNamed ? concepts : Array(concepts.prefix(1)))
-    let evidence = [test, framing].compactMap(\.self).map { test in
-      let (before, after) = (NumberText.percent(test.drop.before), NumberText.percent(test.drop.after))
-      let (agrees, misleads, pronoun) = isPlural ? ("agree", "mislead", "they") : ("agrees", "misleads", "it")
-      return switch test.evidence {
-      case .misleading:
-        "It gets \(before) right where \(tested) \(agrees) with the class, but \(after) where \(pronoun) \(misleads)."
-      case .reversed:
-        """
-        It gets \(before) of the validation images right, but \(after) of the test images in which \(tested) \
-        \(misleads).
-        """
-      case .pasted: "Pasting \(tested) into images of another class lowers its accuracy from \(before) to \(after)."
-      case .zoomed: "Zooming in and out by a seventh lowers its accuracy from \(before) to \(after)."
-      }
+  /// Returns the claim about a model, which does not begin with a capital, and the evidence for each cue.
+  /// - Parameter example: returns a sentence with two groups of images that a column tells apart, if there are any.
+  func sentences(about model: String, example: (_ column: String) -> String? = { _ in nil }) -> [String] {
+    guard !cues.isEmpty else { return ["\(model) is not shown to follow any cue."] }
+    let objects = cues.map {
+      (isShown && !$0.test.isFollowed ? "perhaps " : "") + $0.kind.title(of: $0.cue)
+        + ($0.isNamed ? " (named as a shortcut)" : "")
     }
-    // The named concepts are tested together.
-    let share = isPlural ? "at least one of " : ""
-    guard !isNamed else {
-      return ["\(model) relies on \(share)\(object), which you have named as a shortcut."] + evidence
+    let verb = isShown ? "follows" : "may follow"
+    let claim =
+      !isIgnoring ? verb : cues.contains(where: \.isNamed) ? (isShown ? "still follows" : "may still follow") : verb
+    let end = isIgnoring && !cues.contains(where: \.isNamed) ? " instead" : ""
+    let evidence = cues.map { item in
+      let basis =
+        item.test.evidence == .edit
+        ? "an edit" : item.isShownByEdit ? "an association, and an edit confirms it" : "only an association"
+      let own = item.kind == .column ? example(item.cue) : nil
+      return "\((own ?? item.figure).capitalizedStart) (\(basis)\(item.test.isFollowed ? "" : "; uncertain"))."
     }
-    let doubt = concepts.isEmpty ? "the size of things" : "a concept"
-    return ["\(model) follows \(object)."] + evidence
-      + ["Only you can tell whether \(doubt) is an artifact or a sign of the class."]
+    let rest = otherCount > 0 ? ["The report has \(otherCount.counted("smaller cue"))."] : []
+    let doubt = cues.allSatisfy(\.isNamed) ? [] : ["Only you can tell an artifact from a sign of the class."]
+    return ["\(model) \(claim) \(objects.list("and"))\(end)."] + evidence + rest + doubt
   }
+}
 
-  private static func title(of numbers: [Int]) -> String {
-    "concept\(numbers.count > 1 ? "s" : "") \(numbers.sorted().map(String.init).list("and"))"
+extension Following.Item {
+  fileprivate var figure: String {
+    let title = kind.title(of: cue)
+    // A model can be so sure that even a large cue changes no decision.
+    guard let drop = test.accuracy, drop.size >= 0.01 else {
+      return
+        "\(title) makes \(NumberText.wholePercent(test.fraction.value)) of the gap between its scores for the classes"
+    }
+    let (before, after) = (NumberText.wholePercent(drop.before), NumberText.wholePercent(drop.after))
+    guard test.evidence == .edit, let action else {
+      return "it gets \(before) right where \(title) agrees with the class, and \(after) where it misleads"
+    }
+    return "\(action) lowers its accuracy from \(before) to \(after)"
+  }
+}
+
+extension Cue.Kind {
+  /// Returns the words for a cue in a sentence.
+  func title(of name: String) -> String {
+    switch self {
+    case .concept: name.replacing("_", with: " ")
+    case .property: "the \(name)"
+    case .column: "the column \(name.inQuotes)"
+    }
   }
 }

@@ -18,26 +18,19 @@ extension NextStep {
     case .changeSettings(let suspects):
       let changes = suspects.map(\.advice).joined(separator: "; ")
       return ("if `heatsweep check` shows the right images and labels, try to \(changes)", runAgain)
-    case .adjust(let column, let isGroup):
-      let setting = isGroup ? "" : "set `group: \(YAMLText.scalar(column))` in `data`, and "
-      return (
-        "if \(column.inQuotes) should not decide the class, \(setting)add an arm with `mitigation: group_adjustment`",
-        isGroup ? run : runAgain
-      )
     case .addMitigation: return ("add an arm with `mitigation: recommended`", run)
     case .ignore(let names):
-      let purpose = "look at the pictures in the report, and name what should not decide the class"
-      guard let folderCommand else {
-        return ("\(purpose) in a new arm, as in `mitigation: {ignore: [\(names.joined(separator: ", "))]}`", run)
-      }
+      let choices = names.map { Int($0) != nil ? $0 : folderCommand == nil ? YAMLText.scalar($0) : $0.shellWord }
+      let purpose = """
+        look at the pictures in the report. Ignoring a sign of the disease does harm. If \(choices.list("or")) is an \
+        artifact, put it in the place of CUES, with commas between several
+        """
+      guard let folderCommand else { return ("\(purpose), in a new arm with `mitigation: {ignore: [CUES]}`", run) }
       let options = [
         study.subset?.trialsPerArm.map { "--trials \($0)" }, study.subset?.imagesPerSplit.map { "--images \($0)" },
-        "--output DIRECTORY --ignore \(names.joined(separator: ","))",
+        "--output DIRECTORY --ignore CUES",
       ]
-      return (
-        "\(purpose), with commas between several. This adds a model that ignores it, for example",
-        ([folderCommand + skipping] + options).compactMap(\.self).joined(separator: " ")
-      )
+      return (purpose, ([folderCommand + skipping] + options).compactMap(\.self).joined(separator: " "))
     case .makeMasks:
       return ("click on the organ or object, to test all that lies outside it", "heatsweep masks STUDY --web 8080")
     case .addCounterexamples:

@@ -78,7 +78,7 @@ extension TaskAnalysis {
   private func otherMetrics(for finding: Finding) -> [Metric] {
     var metrics: [Metric] = []
     if case .chance = finding { metrics.append(testSet.overall) }
-    if case .shortcut(let shortcut) = finding, let metric = shortcut.metric { metrics.append(metric) }
+    if case .shortcut(let shortcut) = finding { metrics.append(shortcut.metric) }
     if verdicts.isEmpty, source.format.classes.count == 2 {
       metrics += [Quantity.sensitivity, .specificity].map { Metric($0, scope: testSet.accuracy.scope) }
     } else {

@@ -9,24 +9,15 @@ extension TaskAnalysis {
     let experiment = experiments[0]
     let arms = experiments.flatMap(\.arms)
     guard source.customDataset != nil, !arms.allSatisfy(\.included.isEmpty) else { return nil }
-    guard !arms.contains(where: { Reliance(of: $0) != nil }) else {
+    guard !arms.contains(where: { RegionTest(of: $0) != nil }) else {
       return source.region.centerBox != nil && source.stampedClass == nil ? BorderText.limit : nil
     }
     let gap = "Without all tests, shortcuts in the images may go unnoticed."
     guard Set(conclusion.missingTests).isDisjoint(with: [.concepts, .editedImages]) else { return gap }
-    guard experiment.concepts == nil else {
-      // The framing is always tested.
-      guard experiment.chosenArm.mean(of: Metric(.framingAccuracy)) != nil else { return gap }
-      guard experiments.flatMap(\.followings).isEmpty else { return nil }
-      let isTested = experiments.contains {
-        $0.settings.ignored?.numbers.isEmpty == false
-          || $0.concepts?.concepts.all.contains(where: \.isAssociated) == true
-      }
-      guard isTested else { return "No concept clearly goes with the class, so none was tested as a shortcut." }
-      let limit =
-        experiments.contains(where: \.hasUndecidedConcept)
-        ? "the test images are too few to rule that out" : "some shortcuts have no place in the image"
-      return "No concept is shown to mislead the model, but \(limit)."
+    guard !experiment.settings.findsConcepts || experiment.reliances.values.joined().allSatisfy({ $0.deciding == nil })
+    else {
+      return experiments.flatMap(\.followedCues).isEmpty
+        ? "No cue is shown to mislead the model, which rules none out." : nil
     }
     let reason =
       if let obstacle = arms.obstacle(to: .swapAccuracy) ?? arms.obstacle(to: .robustAccuracy) {
@@ -41,6 +32,6 @@ extension TaskAnalysis {
         source.region == .attention
           ? "`region: attention` needs a pretrained transformer" : "the swap test has no result"
       }
-    return "No test for shortcuts in the images could run, since no concepts were looked for, and \(reason)."
+    return "No test for shortcuts in the images could run, since no cue in them was tested, and \(reason)."
   }
 }

@@ -113,27 +113,17 @@ extension TaskAnalysis {
     return ["The models of these labels are not significantly better than chance: \(names)."]
   }
 
-  /// Returns the texts of the findings that cast doubt on a model. Shortcut columns that affect the same arms share one
-  /// sentence, since many columns carry the same information.
+  /// Returns the texts of the findings that cast doubt on a model.
   fileprivate func warnings(about findings: ArraySlice<Finding>) -> [String] {
-    var texts: [String] = []
-    var columns: [(arms: [String], name: String)] = []
-    for finding in findings {
+    findings.compactMap { finding in
       switch finding {
-      case .shortcut(let shortcut) where shortcut.column != nil:
-        let label = label(of: shortcut.experiment).map { " (label \($0))" } ?? ""
-        columns.append((shortcut.arms, (shortcut.column ?? "").inQuotes + label))
-      // Once the user has named the artifacts, the other concepts are probably signs of the class.
-      case .follows(let following) where !following.isNamed && experiments[0].settings.ignored != nil: break
+      // What only the reference follows is the reason for the chosen arm, and casts no doubt on it.
+      case .follows(let following)
+      where following.cues.isEmpty || following.cues.allSatisfy(\.isNamed) && !isChosen(following.arm): nil
       case .shortcut, .follows, .generalizationGap, .confounded, .chance:
-        texts.append(sentences(about: finding).joined(separator: " "))
-      default: break
+        sentences(about: finding).joined(separator: " ")
+      default: nil
       }
     }
-    return texts
-      + columns.map(\.arms).uniqued().map { arms in
-        let names = columns.filter { $0.arms == arms }.map(\.name).shortList(maxCount: 5)
-        return "The predictions of \(subject(arms)) follow \(names), which may be a shortcut."
-      }
   }
 }

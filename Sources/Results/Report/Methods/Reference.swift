@@ -167,17 +167,17 @@ struct Reference: Sendable {
     eleven methods. Statistics in Medicine 17, 873–890.
     """)
 
-  static let stratifiedComparison = Reference(
-    "comparison within classes",
+  static let clusters = Reference(
+    "tests of cues", isVariant: true,
     """
-    Mantel, N., Haenszel, W. (1959). Statistical aspects of the analysis of data from retrospective studies of \
-    disease. Journal of the National Cancer Institute 22, 719–748.
+    Bell, R. M., McCaffrey, D. F. (2002). Bias reduction in standard errors for linear regression with multi-stage \
+    samples. Survey Methodology 28, 169–181.
     """)
 
-  static let exactStratifiedTest = Reference(
-    "exact test within classes",
+  static let ratioInterval = Reference(
+    "interval of a cue’s fraction",
     """
-    Birch, M. W. (1964). The detection of partial association, I: The 2 × 2 case. Journal of the Royal Statistical \
-    Society B 26, 313–324.
+    Fieller, E. C. (1954). Some problems in interval estimation. Journal of the Royal Statistical Society B 16, \
+    175–185.
     """)
 }

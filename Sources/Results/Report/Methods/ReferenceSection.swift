@@ -58,9 +58,7 @@ struct ReferenceSection {
     }
     if tested.contains(where: { $0.test?.patientVariance == nil }) { references += [.signedRanks, .rankSums] }
     if tested.contains(where: { $0.arm.source.foldCount != nil }) { references.append(.overlappingFolds) }
-    if analysis.experiments.flatMap(\.columns).contains(where: { !$0.effects.isEmpty }) {
-      references += [.stratifiedComparison, .exactStratifiedTest]
-    }
+    if analysis.experiments.contains(where: { !$0.reliances.isEmpty }) { references += [.clusters, .ratioInterval] }
     return references
   }
 }

@@ -41,6 +41,8 @@ package enum NumberText {
     "\(short(fraction * 100))\u{A0}%"
   }
 
+  static func wholePercent(_ fraction: Double) -> String { shortPercent((100 * fraction).rounded() / 100) }
+
   /// Formats a p-value with two significant digits.
   package static func probability(_ value: Double) -> String {
     guard value.isFinite else { return nonFinite(value) }

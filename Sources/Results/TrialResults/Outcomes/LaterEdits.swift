@@ -19,12 +19,18 @@ package struct LaterEdits: Codable, Sendable {
   package mutating func add(_ result: EditResult, of step: Edit.Step, to record: TrialRecord) {
     guard let key = record.modelKey else { return }
     entries[key, default: Entry()].versions.merge(result.versions) { $0.followed(by: $1) }
-    entries[key]?.obstacles[step.edit.name] = result.obstacle
+    entries[key]?.obstacles[step.edit] = result.obstacle
     entries[key]?.stages[step.name] = step.stage
   }
 
-  package mutating func remove(experiments names: [String]) {
-    entries = entries.filter { key, _ in !names.contains { key.hasPrefix("\($0) ") } }
+  /// Forgets the edits of some cues for the models of an experiment.
+  package mutating func remove(_ cues: [Cue], of experiment: String) {
+    for key in entries.keys where key.hasPrefix("\(experiment) ") {
+      for name in cues.compactMap(\.change?.step).flatMap({ [$0.name, $0.control] }) {
+        entries[key]?.versions[name] = nil
+        entries[key]?.stages[name] = nil
+      }
+    }
   }
 
   /// Returns the last stage that a model has taken of a step's edit; `nil` for none.

@@ -49,13 +49,18 @@ package struct ModelTest: Sendable {
       guard part == "" else { return nil }
       if let rows = images.selections[version] { return outcomes.subset(rows) }
       // The pasted images of the named concepts count together.
-      let names = [version] + images.namedConcepts.map { "\(version) \($0)" }
-      let parts = names.compactMap { result.versions[$0]?.outcomes(among: outcomes) }
+      let names =
+        [result.versions[version] == nil ? Edit.Step(version).name : version]
+        + images.namedConcepts.map { "\(version) \($0)" }
+      let parts = names.compactMap(outcomes(ofVersion:))
       return parts.count > 1 ? Outcomes(pooling: parts) : parts.first
     }
     let values = result.measurements[metric.key]?.values ?? []
     return values.count == result.trueClasses.count ? outcomes.measuring(values) : outcomes
   }
+
+  /// Returns the outcomes of one version of an edit; `nil` if it has not run.
+  package func outcomes(ofVersion name: String) -> Outcomes? { result.versions[name]?.outcomes(among: outcomes) }
 
   /// Returns the value of a metric, with the influence of each patient if these are known.
   package func score(of metric: Metric) -> LinearizedMetric? {

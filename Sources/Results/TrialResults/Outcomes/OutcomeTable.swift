@@ -192,15 +192,6 @@ package struct OutcomeTable: Sendable {
     return scores
   }
 
-  /// Returns a metric of each round of some models, from the outcomes of all its folds.
-  package func pooledScores(of records: [TrialRecord], by quantity: Quantity) -> ModelScores {
-    let rounds = Dictionary(grouping: records, by: \.trial.round).compactMapValues { round in
-      let folds = round.compactMap { test(of: $0)?.outcomes(for: Metric(quantity)) }
-      return folds.isEmpty ? nil : Outcomes(pooling: folds)
-    }
-    return ModelScores(rounds: rounds, by: quantity, isCrossValidated: records.first?.trial.fold != nil)
-  }
-
   /// Returns an external metric of the ensemble of some models, with its interval over the patients.
   package func estimate(ofMeanOf records: [TrialRecord], by metric: Metric) -> Estimate? {
     var scores = ModelScores(tests(ofMeanOf: records, scope: metric.scope).score(of: metric.quantity, by: nil))

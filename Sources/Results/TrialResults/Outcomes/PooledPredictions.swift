@@ -36,9 +36,6 @@ package struct PooledPredictions: Sendable {
     return byFold.count == folds.count && !folds.isEmpty ? Array(byFold.joined()) : nil
   }
 
-  /// The fold index of each image. Folds without a model are skipped in this numbering.
-  package var foldIndices: [Int] { folds.enumerated().flatMap { repeatElement($0, count: $1.files.count) } }
-
   package func patientCount(of images: [Int]) -> Int {
     Set(images.map { patients[$0] }).count
   }

@@ -6,11 +6,32 @@ import Studies
 
 /// What a model did on each image of a test set, as it is stored. A `ModelTest` derives all figures from it.
 package struct TestResult: Codable, Sendable, Equatable {
+  package struct Validation: Codable, Sendable, Equatable {
+    package let classes: [Int]
+    package let logits: ClassLogits
+
+    /// Takes the first of some observations, up to 20,000 logits; `nil` if there are none.
+    package init?(_ decisions: [Decision], classes: [Int]) {
+      let count = min(EditContext.maxSampleSize, 20_000 / (decisions.first?.logits.count ?? 1))
+      guard let logits = ClassLogits(of: decisions.prefix(count).map(\.finite)) else { return nil }
+      self.classes = Array(classes.prefix(count))
+      self.logits = logits
+    }
+
+    package var outcomes: Outcomes {
+      Outcomes(classCount: logits.classCount, trueClasses: classes, predictedClasses: classes, logits: logits.values)
+    }
+  }
+
   package var trueClasses: [Int]
   package var predictedClasses: [Int]
 
   /// The calibrated logits of the first images, or of all.
   package var logits: ClassLogits?
+
+  /// The decisions on some validation images of different patients, whose gap between the classes is that of the
+  /// training, whatever the test images are like; `nil` in a cross-validation, for a demo, and before version 6.
+  package var validation: Validation?
 
   /// The rule that has turned the logits into classes.
   package var operatingPoint: OperatingPoint?
@@ -47,9 +68,9 @@ package struct TestResult: Codable, Sendable, Equatable {
     patientDecisions = PatientDecisions(patients)
   }
 
-  package mutating func add(_ result: EditResult, of edit: Edit) {
+  package mutating func add(_ result: EditResult, of edit: String) {
     versions.merge(result.versions) { $0.followed(by: $1) }
-    obstacles[edit.name] = result.obstacle
+    obstacles[edit] = result.obstacle
   }
 
   /// The check of the masks that has failed; `nil` if none has.
@@ -63,22 +84,6 @@ package struct TestResult: Codable, Sendable, Equatable {
     let wrong = trueClasses.indices.prefix(logits.imageCount).filter { predictedClasses[$0] != trueClasses[$0] }
     let errors = wrong.map { (image: $0, logOdds: logOdds(logits: logits[$0])[predictedClasses[$0]]) }
     return errors.sorted { ($1.logOdds, $0.image) < ($0.logOdds, $1.image) }
-  }
-}
-
-/// A number per image, or NaN where it is undefined. The numbers are little-endian Float32, whose Base64 text has a
-/// third of the size of decimal numbers.
-package struct Measurements: Codable, Sendable, Equatable {
-  private let bytes: Data
-
-  package init(_ values: [Float]) {
-    bytes = values.withUnsafeBytes { Data($0) }
-  }
-
-  package var values: [Float] {
-    [Float](unsafeUninitializedCapacity: bytes.count / 4) { buffer, count in
-      count = bytes.prefix(4 * buffer.count).copyBytes(to: buffer) / 4
-    }
   }
 }
 

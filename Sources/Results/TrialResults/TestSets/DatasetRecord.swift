@@ -2,6 +2,7 @@ import Attribution
 import Datasets
 import Evaluation
 import Images
+import Mitigations
 import Models
 import Studies
 
@@ -31,8 +32,8 @@ package struct DatasetRecord: Codable, Sendable, Equatable {
   /// The hashes of a fixed test split, which no model has; `nil` in a cross-validation, and before version 6.
   package fileprivate(set) var testImageHashes: ImageHashes?
 
-  /// The concepts, which are stored apart; `nil` if they were not looked for.
-  package private(set) var concepts: ConceptRecord?
+  /// The concepts and the properties, which are stored apart.
+  package private(set) var found = FoundCues()
 
   package init(experiment: String, grouping: String? = nil, warnings: [DatasetWarning] = [], folds: [TestImages] = []) {
     self.experiment = experiment
@@ -41,19 +42,39 @@ package struct DatasetRecord: Codable, Sendable, Equatable {
     self.folds = folds
   }
 
-  /// Adds the concepts, and the test images in which they mislead.
-  /// - Parameter named: the numbers of those that the user has named.
-  package mutating func add(_ record: ConceptRecord, named: [Int]) {
-    concepts = record
-    for number in record.concepts.all.map(\.number) + (named.isEmpty ? [] : [Int?.none]) {
-      guard let (misleading, agreeing) = record.contrast(of: number.map { [$0] } ?? named) else { continue }
-      for (quantity, rows) in [(Quantity.misleading(number), misleading), (.agreeing(number), agreeing ?? [])] {
-        for (fold, rows) in zip(folds.indices, rows) where rows.allSatisfy(folds[fold].files.indices.contains) {
-          folds[fold].selections[quantity.version ?? ""] = rows
-        }
+  /// Adds the concepts and the properties, and the test images in which the named cues mislead.
+  package mutating func add(_ found: FoundCues, named: Ignored?) {
+    self.found = found
+    guard let named, let tests = found.concepts?.folds ?? found.properties?.folds else { return }
+    let concepts = named.numbers.isEmpty ? nil : found.concepts?.concepts.selecting(named.numbers)
+    let others = cues(hasEdits: true).filter { $0.kind != .concept && named.contains($0.name) }.compactMap(
+      \.measures.first)
+    let agreements = tests.enumerated().map { fold, test in
+      let ofOthers = others.map { zip($0.values.dropFirst(fold).first ?? [], test.classes).map($0.agrees) }
+      let all = ofOthers + [concepts?.agreement(at: test.positions, with: test.classes)].compactMap(\.self)
+      return test.classes.indices.map { row -> Bool? in
+        let known = all.compactMap { row < $0.count ? $0[row] : nil }
+        return known.isEmpty ? nil : !known.contains(false)
       }
     }
-    for fold in folds.indices { folds[fold].namedConcepts = named }
+    let contrast = tests.contrast(by: agreements)
+    for (quantity, rows) in [(Quantity.misleading, contrast?.misleading), (.agreeing, contrast?.agreeing)] {
+      for (fold, rows) in zip(folds.indices, rows ?? []) where rows.allSatisfy(folds[fold].files.indices.contains) {
+        folds[fold].selections[quantity.version ?? ""] = rows
+      }
+    }
+    for fold in folds.indices { folds[fold].namedConcepts = named.numbers }
+  }
+
+  /// Returns all cues of the images.
+  /// - Parameter hasEdits: see `FoundCues.all`.
+  package func cues(hasEdits: Bool) -> [Cue] {
+    var known = found
+    for column in screening.columns where !column.isDismissed {
+      let values = folds.compactMap { $0.column(column)?.indices }
+      if values.count == folds.count { known.columns.append(.init(column, values: values)) }
+    }
+    return known.all(hasEdits: hasEdits)
   }
 
   private enum CodingKeys: CodingKey {
@@ -83,7 +104,7 @@ package struct TestImages: Codable, Sendable, Equatable {
   /// Each image's value in each metadata column of `DatasetRecord.screening`; empty for external test sets.
   package var columns: [ImageColumn] = []
 
-  /// The unedited images on which the metrics of concepts are measured, by `Quantity.version`.
+  /// The unedited images on which the metrics of the named cues are measured, by `Quantity.version`.
   var selections: [String: [Int]] = [:]
 
   /// The numbers of the concepts that the user has named.
@@ -128,7 +149,11 @@ extension Study {
       guard let dataset = experiment.source.customDataset else { return nil }
       let prepared = try dataset.load(from: store)
       let foldCount = prepared.foldCount ?? 1
-      let screening = prepared.summary.screening.reported
+      var screening = prepared.summary.screening.reported
+      let named = experiment.alternatives.flatMap { $0.ignored?.columns ?? [] }
+      screening.columns += prepared.summary.screening.columns.filter { [known = screening.columns] in
+        named.contains($0.name) && !known.contains($0)
+      }
       let columns = prepared.columns.filter { column in screening.columns.contains { $0.name == column.name } }
       let setsByFold = (0..<foldCount).map { prepared.sets.fold($0, of: foldCount) }
 

@@ -63,10 +63,11 @@ extension TestResult {
     let classes = format.classes.indices
     let images = 0..<experiment.images.test
     guard trueClasses.count == images.count, predictedClasses.count == images.count,
-      (trueClasses + predictedClasses).allSatisfy(classes.contains)
+      (trueClasses + predictedClasses + (validation?.classes ?? [])).allSatisfy(classes.contains)
     else { return "expected a class and a prediction for each of \(images.count) test images" }
-    for logits in [logits, patientDecisions?.logits].compactMap(\.self) {
-      guard logits.values.allSatisfy(\.isFinite), logits.classCount == classes.count, logits.imageCount <= images.count
+    let all = ([logits, patientDecisions?.logits] + versions.values.map(\.logits)).map { ($0, images.count) }
+    for case (let logits?, let count) in all + [(validation?.logits, validation?.classes.count ?? 0)] {
+      guard logits.values.allSatisfy(\.isFinite), logits.classCount == classes.count, logits.imageCount <= count
       else { return "logits: expected finite numbers, one per image and class" }
     }
     guard operatingPoint?.isValid(classCount: classes.count) != false, patientDecisions?.isValid != false else {
@@ -86,6 +87,7 @@ extension TestResult {
     for version in versions.values {
       let count = version.images.count
       guard count <= images.count, version.classes.count == count, version.flips?.count ?? count == count,
+        version.logits?.imageCount ?? count == count,
         version.images.allSatisfy(images.contains), version.classes.allSatisfy((-1..<classes.count).contains)
       else { return "versions: expected a class for each of some test images" }
     }

@@ -95,7 +95,7 @@ extension Arm {
     let source = experiment.source
     let name = mitigation.type.name
     if mitigation.ignored != nil {
-      guard experiment.findsConcepts else { return "`ignore` needs the concepts of `data`; remove `concepts: false`" }
+      guard experiment.findsConcepts else { return "`ignore` needs the cues of `data`; remove `concepts: false`" }
       let cropping = mitigations.first { $0.type.effects.contains(.cropsToRegion) }
       return cropping.map { "`ignore` needs whole images, which `\($0.type.name)` crops; give each an arm of its own" }
     }

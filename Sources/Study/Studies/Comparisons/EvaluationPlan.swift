@@ -29,7 +29,7 @@ package struct EvaluationPlan: Codable, Sendable, Equatable {
   /// shortcut.
   package var skipsVariants = false
 
-  /// `true` to look for no concepts, and not to test the framing. Otherwise `nil`, as before version 5.
+  /// `true` to look for no concepts, and to edit no properties. Otherwise `nil`, as before version 5.
   package var skipsConcepts: Bool?
 
   package var swapTest = SwapPolicy.auto
@@ -97,8 +97,8 @@ extension Experiment {
   /// What the user has named as a shortcut, in the last arm that names any and is not retired.
   package var ignored: Ignored? { arms.filter { !isRetired($0) }.compactMap(\.ignored).last }
 
-  /// The edits of the test images that the models take.
-  package var edits: [Edit] { Edit.all.filter { evaluates(Metric($0.quantities[0])) } }
+  /// The edits of the test images that the models take in their trials.
+  package var edits: [Edit] { Edit.all.filter { $0.cues == nil && evaluates(Metric($0.quantities[0])) } }
 
   /// Each trial's share of the images that an edit samples.
   package var sampleSize: Int { max(EditContext.maxSampleSize / (source.foldCount ?? 1), 2) }
@@ -114,7 +114,11 @@ extension Experiment {
     if quantity.requirement == .variants { return !evaluation.skipsVariants }
     if quantity.requirement == .irrelevantRegions { return !evaluation.skipsRobustness }
     if quantity.requirement == .ownImages { return findsConcepts }
-    if quantity.requirement == .concepts { return findsConcepts && ignored?.numbers.isEmpty == false }
+    if quantity.requirement == .concepts {
+      guard findsConcepts, let ignored else { return false }
+      return Edit.paste.quantities.contains(quantity)
+        ? !ignored.numbers.isEmpty : ignored.names != [Ignored.framingName]
+    }
     return quantity.requirement != .objects || runsSwapTest
   }
 }

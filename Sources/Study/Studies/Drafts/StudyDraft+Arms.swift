@@ -74,7 +74,7 @@ extension StudyDraft.Options {
   fileprivate var ignoringArms: [YAMLEntry] {
     ignored.map { ignored in
       let names =
-        ignored.numbers.map { YAMLValue.number($0) } + (ignored.hasFraming ? [.text(Ignored.framingName)] : [])
+        ignored.numbers.map { YAMLValue.number($0) } + ignored.names.dropFirst(ignored.numbers.count).map { .text($0) }
       return .item(["name": .text(ignored.armName), "mitigation": ["ignore": .list(names)]])
     }
   }
@@ -104,7 +104,8 @@ extension StudyDraft.Options {
     else { return nil }
     let dropped = (experiment.ignored?.names ?? []).filter { !named.names.contains($0) }
     let all = (dropped + named.names).joined(separator: ",")
-    return dropped.isEmpty ? nil : "this arm does not ignore \(dropped.list("and")); for all, run with --ignore \(all)"
+    return dropped.isEmpty
+      ? nil : "this arm does not ignore \(dropped.list("and")); for all, run with --ignore \(all.shellWord)"
   }
 
   /// Throws if the options add or retire arms, which heatsweep does not write into a user's own study file.
@@ -121,5 +122,10 @@ extension StudyDraft.Options {
 }
 
 extension Ignored {
-  fileprivate var armName: String { (["ignore"] + names).joined(separator: "_") }
+  /// The names of columns can be long and have any characters, so that a hash keeps different lists apart.
+  fileprivate var armName: String {
+    let name = (["ignore"] + names).joined(separator: "_")
+    let valid = String(DocumentField.validName(for: name).prefix(40))
+    return valid == name ? name : "\(valid.prefix(33))-\(sha256(name.utf8).prefix(6))"
+  }
 }

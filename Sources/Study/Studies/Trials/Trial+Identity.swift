@@ -115,7 +115,8 @@ extension MitigationSettings {
       "type": type.name, "method": method.rawValue.unless("hirescam"), "target_layers": targetLayers,
       "target_class": targetClass.rawValue.unless("true"), "mask": mask.rawValue.unless("inside"), "weight": weight,
       "scale": scalesWeight.unless(false), "fill": fill?.rawValue, "ignore": ignored?.names,
-      "concepts": ignored?.concepts?.digest, "mask_fraction": maskFraction.unless(1), "center": centerBox?.edges,
+      "concepts": ignored?.concepts?.digest, "cues": ignored?.digestOfOthers,
+      "mask_fraction": maskFraction.unless(1), "center": centerBox?.edges,
       "delay_epochs": delayEpochs.unless(0), "step_size": stepSize.unless(0.01),
     ]
   }

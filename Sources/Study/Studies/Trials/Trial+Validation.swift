@@ -147,7 +147,9 @@ extension Experiment {
       LearningRateMultiplier.allowedFactors.error(for: $0.factor, of: "lr_multipliers")
     }
     errors += arm.mitigations.map(\.typeMismatchError)
-    if arm.mitigations.contains(where: { $0.ignored?.concepts?.isValid == false }) { errors.append("ignore: damaged") }
+    if arm.mitigations.contains(where: { $0.ignored?.isValid(classCount: classCount) == false }) {
+      errors.append("ignore: damaged")
+    }
     if case .values(let weights) = arm.classWeights,
       weights.count != classCount || !weights.allSatisfy(ClassWeights.allowedRange.contains)
     {

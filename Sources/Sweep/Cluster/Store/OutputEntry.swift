@@ -14,6 +14,7 @@ package enum OutputEntry: String, CaseIterable, Sendable {
   case datasets = "datasets.json"
   case concepts = "concepts.json"
   case conceptTable = "concepts.csv"
+  case properties = "properties.json"
   case laterEdits = "edits.json"
   case studyFilePath = "study-file"
   case externalTests = "external.json"
@@ -31,6 +32,7 @@ package enum OutputEntry: String, CaseIterable, Sendable {
   case summary = "summary.json"
   case results = "results.csv"
   case classes = "classes.csv"
+  case cues = "cues.csv"
   case curves = "curves.csv"
   case images = "images.csv"
 

@@ -1,5 +1,6 @@
 import Images
 import Models
+import Statistics
 import Studies
 import TrialResults
 

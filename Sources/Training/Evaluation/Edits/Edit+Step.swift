@@ -1,9 +1,8 @@
-import Attribution
 import Images
 
 extension Edit {
-  /// A part of an edit's sample. The rest is needed only if the first third suggests that a model follows the edit.
-  /// Stopping can only remove findings, and so keeps their error rate.
+  /// A part of an edit's sample. The rest is needed only if the first third leaves a cue undecided. Stopping can only
+  /// remove findings, and so keeps their error rate.
   package enum Stage: Codable, Sendable, CaseIterable {
     case first, rest
 
@@ -14,39 +13,39 @@ extension Edit {
     }
   }
 
-  /// A stage of an edit, for one concept if it is `paste`.
-  package struct Step: Sendable {
-    package let edit: Edit
-    package let stage: Stage
-    private var concepts: Concepts?
+  /// A stage of an edit for one cue, with all that a worker needs for it.
+  package struct Step: Codable, Sendable {
+    /// The `Edit.name`.
+    package let edit: String
 
-    package init(_ edit: Edit, stage: Stage = .first) {
-      self.edit = edit
-      self.stage = stage
-    }
+    /// The names of the versions that the step makes.
+    package let name: String
+    package let control: String
 
-    /// Returns a stage of the framing, and of pasting each concept that is associated with the class or is named.
-    package static func all(_ stage: Stage, concepts: Concepts?, named: [Int] = []) -> [Step] {
-      let pasted = (concepts?.all ?? []).filter { $0.isAssociated || named.contains($0.number) }
-      return [Step(.framing, stage: stage)]
-        + pasted.map { concept in
-          var step = Step(.paste, stage: stage)
-          step.concepts = concepts?.selecting([concept.number])
-          return step
-        }
-    }
+    /// The classes that the edited images point to; empty if that is not known in advance.
+    package var classes: [Int] = []
 
-    /// The number of the concept.
-    package var number: Int? { concepts?.all.first?.number }
+    package var stage = Stage.first
 
-    /// The name of the first version that the step makes.
-    package var name: String { number.flatMap { Quantity.pasted($0).version } ?? edit.name }
+    /// The concept to paste, as the only one of these.
+    var concepts: Concepts?
+
+    package var property: PropertyEdit?
 
     package func run(_ shared: EditContext) throws -> EditResult {
       var context = shared
-      context.stage = stage
-      context.concepts = concepts
-      return try edit.run(context)
+      context.step = self
+      return try Edit.named(edit)?.run(context) ?? EditResult()
     }
+  }
+
+  package static func named(_ name: String) -> Edit? { all.first { $0.name == name } }
+}
+
+extension Edit.Step {
+  /// Creates the step of an edit without cues, or of one of the cues of an edit of whole images.
+  package init(_ edit: String, cue: String? = nil) {
+    let subject = cue ?? edit
+    self.init(edit: edit, name: "\(subject) edited", control: "\(subject) control")
   }
 }

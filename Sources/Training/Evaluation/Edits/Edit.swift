@@ -1,5 +1,6 @@
 import Attribution
 import Images
+import Randomness
 import Statistics
 
 /// A change of test images that should keep their classes. A model that fails on the edited images relies on what has
@@ -14,22 +15,25 @@ package struct Edit: Sendable {
     .variants,
     .framing,
     .paste,
+    .properties,
   ]
 
-  /// The metrics of the edit. It runs if an experiment evaluates the first, whose version also names the edit.
-  package let quantities: [Quantity]
+  package let name: String
 
-  /// Whether the edit runs when all trials have ended, one `Stage` after the other.
-  package var isStaged = false
+  /// The metrics of the edit. If it has no `cues`, it runs in the trials of an experiment that evaluates the first.
+  package var quantities: [Quantity] = []
 
-  /// Returns the number of edited images, by which durations are estimated. The edits whose work
-  /// depends on the model are estimated by `TrialWork`.
-  package var imageCount: @Sendable (_ sampleSize: Int, _ testCount: Int) -> Int = { _, _ in 0 }
+  /// Returns the cues that the edit tests, each with its `Step`. These run when all trials have ended.
+  package var cues: (@Sendable (FoundCues) -> [Cue])?
+
+  /// Returns the control and the edited version of an image, if that needs no other image.
+  package var versions: Versions?
 
   /// Edits the images, and classifies them. Throws `CancellationError`, and the errors of the device.
   package let run: @Sendable (EditContext) throws -> EditResult
 
-  package var name: String { quantities[0].version ?? "" }
+  package typealias Versions =
+    @Sendable (Step, _ pixels: [Float], ImageFormat, inout RandomGenerator) -> (control: [Float], edited: [Float])
 }
 
 /// What an edit may use.
@@ -49,14 +53,17 @@ package struct EditContext {
   /// This model's share of `maxSampleSize`.
   package var sampleSize = maxSampleSize
 
-  /// The part of its sample that a staged edit takes.
-  package var stage = Edit.Stage.first
+  /// This model's share of the images on which a cue is tested.
+  package var cueSampleSize: Int { max(sampleSize / 8, 2) }
+
+  /// The step of a cue's edit.
+  package var step: Edit.Step?
+
+  /// The logits of the unedited images; `nil` if they are unknown.
+  package var logits: ClassLogits?
 
   /// The training images that lend their irrelevant regions; `nil` if they are unknown.
   package var donors: RegionDonors?
-
-  /// The concept to paste, as the only one of these.
-  package var concepts: Concepts?
 
   /// Finds the objects. Returns `nil` if nothing can.
   package var swapTest: () throws -> SwapTest? = { nil }
@@ -90,21 +97,32 @@ package struct EditedPredictions: Codable, Sendable, Equatable {
   /// Whether the edit has changed the prediction for each image, or `nil` if it has left the image as it was.
   package var flips: [Bool?]?
 
-  package init(images: [Int], classes: [Int], flips: [Bool?]? = nil) {
+  /// The calibrated logits; `nil` unless the edit tests a cue, and before version 6.
+  package var logits: ClassLogits?
+
+  package init(images: [Int], classes: [Int], flips: [Bool?]? = nil, logits: ClassLogits? = nil) {
+    self.logits = logits
     self.images = images
     self.classes = classes
     self.flips = flips
   }
 
+  init(_ decisions: [Decision], images: [Int]) {
+    self.init(images: images, classes: decisions.map(\.classIndex), logits: ClassLogits(of: decisions))
+  }
+
   /// Returns the predictions of two stages.
   package func followed(by rest: EditedPredictions) -> EditedPredictions {
     EditedPredictions(
-      images: images + rest.images, classes: classes + rest.classes, flips: flips.map { $0 + (rest.flips ?? []) })
+      images: images + rest.images, classes: classes + rest.classes, flips: flips.map { $0 + (rest.flips ?? []) },
+      logits: logits.flatMap { own in
+        rest.logits.map { ClassLogits(own.values + $0.values, classCount: own.classCount) }
+      })
   }
 
   /// - Parameter unedited: the outcomes of all images of the test set.
   package func outcomes(among unedited: Outcomes) -> Outcomes {
-    var outcomes = unedited.subset(images).deciding(classes)
+    var outcomes = unedited.subset(images).deciding(classes, logits: logits?.values ?? [])
     outcomes.values = flips?.map { isFlipped in isFlipped.map { $0 ? 1 : 0 } ?? .nan } ?? []
     return outcomes
   }

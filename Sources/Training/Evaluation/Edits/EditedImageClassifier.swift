@@ -47,22 +47,12 @@ package struct EditedImageClassifier {
     }
     return decisions
   }
-
-  /// Does the same for edited images that the next models on the same frozen layers get too, and so makes them once.
-  /// - Parameter name: identifies these images among those that are made from the test images.
-  func decisions(count: Int, name: String, edit: @escaping (_ position: Int) -> ImageDataset) throws -> [Decision] {
-    let kept = try shared?.images(named: name) { (0..<count).map(edit) }
-    return try decisions(count: count) { kept?[$0] ?? edit($0) }
-  }
 }
 
 /// What all heads on the same frozen layers have in common, so that they are tested on the same edited images.
 package protocol SharedFeatures {
   /// Returns the decisions of a plain linear probe on the frozen layers.
   func probeDecisions(for batch: ImageBatch) throws -> [Decision]
-
-  /// Returns some edited images, which are made unless one of the latest models has had them.
-  func images(named name: String, make: () -> [ImageDataset]) throws -> [ImageDataset]
 
   /// Returns what gives the outputs of the frozen layers for a range of some edited images.
   /// - Parameter position: the number of edited images before these, and of all, for reports of the progress.

@@ -7,24 +7,52 @@ import Statistics
 extension Edit {
   /// Pastes a concept into test images of the classes that it does not point to. The control pastes the same place
   /// of an image without the concept, and so has the same seams.
-  package static let paste = Edit(quantities: [.pasted(), .pasteControl()], isStaged: true) { context in
-    guard let concepts = context.concepts, let concept = concepts.all.first else { return EditResult() }
+  package static let paste = Edit(name: "pasted", quantities: [.pasted, .pasteControl], cues: \.ofConcepts) {
+    context in
+    guard let step = context.step, let concepts = step.concepts, let concept = concepts.all.first else {
+      return EditResult()
+    }
     // Without training images, the test images lend their own concepts.
     let lenders = context.donors?.training.images ?? context.images
-    let all = Paste.all(of: concept, among: concepts, from: lenders, in: context)
+    let all = Paste.all(of: concept, among: concepts, from: lenders, stage: step.stage, in: context)
     guard !all.isEmpty else { return EditResult() }
     context.willEvaluate("test images with pasted concepts")
     let interventions = RegionInterventions(context.classifier, images: context.images, donors: lenders)
-    let classes = try interventions.decisions(on: all.flatMap { [$0.image, $0.image] }) { position in
+    let decisions = try interventions.decisions(on: all.flatMap { [$0.image, $0.image] }) { position in
       let paste = all[position / 2]
       let source = position.isMultiple(of: 2) ? paste.donor : paste.control
       return [.paste(paste.ownRegion, from: paste.control), .paste(paste.region, from: source)]
-    }.map(\.classIndex)
-    var result = EditResult()
-    result.add(.pasted(concept.number), images: all.map(\.image), classes: all.indices.map { classes[2 * $0] })
-    result.add(
-      .pasteControl(concept.number), images: all.map(\.image), classes: all.indices.map { classes[2 * $0 + 1] })
-    return result
+    }
+    let (pasted, controls) = (all.indices.map { decisions[2 * $0] }, all.indices.map { decisions[2 * $0 + 1] })
+    return EditResult(versions: [
+      step.name: EditedPredictions(pasted, images: all.map(\.image)),
+      step.control: EditedPredictions(controls, images: all.map(\.image)),
+    ])
+  }
+}
+
+extension FoundCues {
+  fileprivate var ofConcepts: [Cue] {
+    guard let record = concepts else { return [] }
+    return zip(record.concepts.all, record.profiles).map { concept, profile in
+      var cue = Cue(name: concept.name, kind: .concept, canBeIgnored: true)
+      let means = [true, false].compactMap { isOwn in
+        profile.frequencies.enumerated().filter { concept.classes.contains($0.offset) == isOwn }.map(\.element).mean
+      }
+      guard means.count == 2 else { return cue }
+      let own = record.concepts.selecting([concept.number])
+      let values = record.folds.map { own.presence(at: $0.positions).map { $0.map { $0 == 0 ? 0 : 1.0 } ?? .nan } }
+      cue.measures = [
+        Cue.Measure(classes: concept.classes, difference: means[0] - means[1], midpoint: 0.5, values: values)
+      ]
+      let step = Edit.Step(
+        edit: "pasted", name: "pasted \(concept.number)", control: "paste_control \(concept.number)",
+        classes: concept.classes, concepts: own)
+      cue.change = Cue.Change(
+        step: step, action: "pasting concept \(concept.number) into images of another class", scale: means[0] - means[1]
+      )
+      return cue
+    }
   }
 }
 
@@ -39,7 +67,9 @@ private struct Paste {
   let ownRegion: [Bool]
 
   /// Returns those of a concept, for test images of different patients, preferably for those that lack it.
-  static func all(of concept: Concept, among own: Concepts, from lenders: ImageDataset, in context: EditContext)
+  static func all(
+    of concept: Concept, among own: Concepts, from lenders: ImageDataset, stage: Edit.Stage, in context: EditContext
+  )
     -> [Paste]
   {
     var random = RandomGenerator(seed: RandomGenerator.derive(context.seed, "paste", "\(concept.number)"))
@@ -51,7 +81,7 @@ private struct Paste {
         .uniqued { patients[$0] }
     }
     let patients = context.images.patients
-    let budget = max(context.sampleSize / Concept.numbers.count, 2)
+    let budget = context.cueSampleSize
     let recipients = [false, true].flatMap { shuffled(context.images, having: $0) { !concept.classes.contains($0) } }
       .uniqued { patients[$0] }.prefix(budget)
     let donors = shuffled(lenders, having: true, where: concept.classes.contains).prefix(recipients.count)
@@ -59,7 +89,7 @@ private struct Paste {
     guard !donors.isEmpty, !controls.isEmpty else { return [] }
     let marked = own.marking(lenders.subset(donors))
     let receiving = own.marking(context.images.subset(recipients))
-    return context.stage.positions(among: recipients.count, budget: budget).map { index in
+    return stage.positions(among: recipients.count, budget: budget).map { index in
       Paste(
         image: recipients[index], donor: donors[index % donors.count], control: controls[index % controls.count],
         region: marked.irrelevantPixels(of: index % donors.count), ownRegion: receiving.irrelevantPixels(of: index))
@@ -67,34 +97,26 @@ private struct Paste {
   }
 }
 
-/// The metrics of a concept. Without its number, they are about the concepts that the user has named.
+/// The metrics of what the user has named in `ignore`.
 extension Quantity {
-  package static func misleading(_ number: Int? = nil) -> Quantity {
-    ofConcept(
-      number, "misleading", title: "Misleading accuracy",
-      "on the unedited test images in which the concepts of `ignore` point to a wrong class")
-  }
+  package static let misleading = ofIgnored(
+    "misleading", title: "Misleading accuracy",
+    "on the unedited test images in which a cue of `ignore` points to a wrong class")
 
-  package static func agreeing(_ number: Int? = nil) -> Quantity {
-    ofConcept(number, "agreeing", title: "Agreeing accuracy", "on the other test images of the same classes")
-  }
+  package static let agreeing = ofIgnored(
+    "agreeing", title: "Agreeing accuracy", "on the other test images of the same classes")
 
-  package static func pasted(_ number: Int? = nil) -> Quantity {
-    ofConcept(
-      number, "pasted", title: "Pasted accuracy",
-      "on a sample of the test images of other classes, into which the concepts of `ignore` are pasted")
-  }
+  package static let pasted = ofIgnored(
+    "pasted", title: "Pasted accuracy",
+    "on a sample of the test images of other classes, into which the concepts of `ignore` are pasted")
 
-  package static func pasteControl(_ number: Int? = nil) -> Quantity {
-    ofConcept(
-      number, "paste_control", title: "Paste control accuracy",
-      "on that sample, with the same places of images without the concepts")
-  }
+  package static let pasteControl = ofIgnored(
+    "paste_control", title: "Paste control accuracy",
+    "on that sample, with the same places of images without the concepts")
 
-  private static func ofConcept(_ number: Int?, _ version: String, title: String, _ images: String) -> Quantity {
-    let suffix = number.map { " \($0)" } ?? ""
-    return Quantity(
-      "\(version)_accuracy\(suffix)", title: title, definition: "the mean accuracy over the classes \(images)",
-      requirement: .concepts, version: version + suffix, score: \.meanClassAccuracy)
+  private static func ofIgnored(_ version: String, title: String, _ images: String) -> Quantity {
+    Quantity(
+      "\(version)_accuracy", title: title, definition: "the mean accuracy over the classes \(images)",
+      requirement: .concepts, version: version, score: \.meanClassAccuracy)
   }
 }

@@ -4,6 +4,7 @@ import Attribution
 extension Edit {
   /// Exchanges, removes and adds the regions that masks mark as irrelevant.
   package static let exchange = Edit(
+    name: "exchange",
     quantities: [.robustAccuracy, .robustControlAccuracy, .accuracyRegionRemoved, .accuracyRegionAdded]
   ) { context in
     guard let donors = context.donors,
@@ -14,7 +15,7 @@ extension Edit {
   }
 
   /// Pastes the objects into other backgrounds.
-  package static let swap = Edit(quantities: [.swapAccuracy, .swapControlAccuracy]) { context in
+  package static let swap = Edit(name: "swap", quantities: [.swapAccuracy, .swapControlAccuracy]) { context in
     try context.swapTest()?.run(context.classifier, predictedClasses: context.predictedClasses) ?? EditResult()
   }
 }

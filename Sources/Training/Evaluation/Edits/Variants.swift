@@ -5,6 +5,7 @@ import Images
 extension Edit {
   /// Classifies the counterfactual versions that a demo has of its images, such as without the marker.
   package static let variants = Edit(
+    name: "variants",
     quantities: ImageVariant.builtIn.map(Quantity.accuracy(on:))
       + ImageVariant.builtIn.filter(\.isMisleading).map(Quantity.flipRate(on:))
   ) { context in

@@ -24,7 +24,7 @@ extension Quantity {
 
   /// The quantities that users can name, in the order of their columns in tables.
   package static let all =
-    predictionQuantities + Edit.all.flatMap(\.quantities) + [.misleading(), .agreeing()] + minima + heatmapQuantities
+    predictionQuantities + Edit.all.flatMap(\.quantities) + [.misleading, .agreeing] + minima + heatmapQuantities
 
   package static let ordinalQuantities = predictionQuantities.filter { $0.requirement == .orderedClasses }
 

@@ -15,7 +15,7 @@ package struct ConceptFinder {
 
   /// The number of enlarged patches of a concept, and their side in cells.
   private static let patchCount = 6
-  private static let patchSide = 4
+  private static let patchSide = 7
 
   private let labels: [ExaminedImages]
   private let clusters: PatchClusters
@@ -123,9 +123,9 @@ package struct ConceptFinder {
       let total = peaks.indices.count { images.classIndices[$0] == own }
       return Double(present.count { images.classIndices[$0] == own }) / Double(max(total, 1))
     }
-    func region(of image: Int, in cellOfPixels: [Int]) -> [Bool] {
-      let cells = cells(of: cluster, image, label)
-      return cellOfPixels.map { cells[$0] >= threshold }
+    func region(of image: Int, in cellOfPixels: [Int], margin: Int = 0) -> [Bool] {
+      let cells = cells(of: cluster, image, label).map { $0 >= threshold }.enlarged(by: margin, width: columns)
+      return cellOfPixels.map { cells[$0] }
     }
     let cellOfPixels = images.format.cellOfPixels(rows: rows, columns: columns)
     let fractions = present.filter { images.hasMask[$0] }.prefix(Self.maxClusteredCount).map { image in
@@ -137,14 +137,14 @@ package struct ConceptFinder {
     let distinct = hasPictures ? present.uniqued { patients[$0] } : []
     let step = max(distinct.count / (2 * Self.patchCount), 1)
     let shown = stride(from: 0, to: distinct.count, by: step).prefix(Self.patchCount).map { distinct[$0] }
-    let patches = shown.map {
-      Picture(of: label.resized($0), part: surroundings(ofPeakIn: cells(of: cluster, $0, label)))
-    }
-    let whole = shown.prefix(1).map { image in
+    func picture(of image: Int, part: PixelRectangle) -> Picture {
       let resized = label.resized(image)
-      let outlined = region(of: image, in: resized.format.cellOfPixels(rows: rows, columns: columns))
-      return Picture(of: resized, part: PixelRectangle(label.size), region: outlined)
+      // This is the region that is pasted and ignored.
+      let outlined = region(of: image, in: resized.format.cellOfPixels(rows: rows, columns: columns), margin: 1)
+      return Picture(of: resized, part: part, region: outlined)
     }
+    let patches = shown.map { picture(of: $0, part: surroundings(ofPeakIn: cells(of: cluster, $0, label))) }
+    let whole = shown.prefix(1).map { picture(of: $0, part: PixelRectangle(label.size)) }
     return ConceptRecord.Profile(
       frequencies: frequencies, irrelevantFraction: fractions.mean, pictures: patches + whole)
   }
@@ -154,8 +154,9 @@ package struct ConceptFinder {
     let peak = cells.indices.max { cells[$0] < cells[$1] } ?? 0
     func range(around cell: Int, of count: Int) -> Range<Int> {
       let size = PatchFeatures.patchSize
-      let start = min(max((2 * cell + 1 - Self.patchSide) * size / 2, 0), (count - Self.patchSide) * size)
-      return start..<start + Self.patchSide * size
+      let side = min(Self.patchSide, count)
+      let start = min(max((2 * cell + 1 - side) * size / 2, 0), (count - side) * size)
+      return start..<start + side * size
     }
     return PixelRectangle(
       rows: range(around: peak / columns, of: rows), columns: range(around: peak % columns, of: columns))

@@ -7,7 +7,7 @@ import PixelProcessing
 import Randomness
 import Training
 
-/// The images of an experiment, or of one of its labels, in which concepts are looked for.
+/// The images of an experiment, or of one of its labels, in which cues are looked for.
 package struct ExaminedImages {
   /// The number of images that may rank the concepts. The others of `Concepts.maxImageCount` are only tested.
   private static let maxLearnedCount = 4_000

@@ -1,5 +1,6 @@
 import Attribution
 import Evaluation
+import Images
 import Mitigations
 import Models
 import Networks
@@ -115,7 +116,9 @@ package struct TrialWork {
     let passesPerSwap = source.region.centerBox == nil ? 2 : 4
     let swaps =
       trial.arm.seesOnlyCenter || !trial.runsSwapTest ? 0 : passesPerSwap * min(experiment.sampleSize, counts.test)
-    let sampled = experiment.edits.map { $0.imageCount(experiment.sampleSize, counts.test) }.reduce(0, +)
+    // Each cue has two versions of about a twelfth of the sample, since the edits of many cues stop early.
+    let cueCount = experiment.findsConcepts ? Concept.numbers.count + EditableProperty.allCases.count + 1 : 0
+    let sampled = cueCount * min(experiment.sampleSize / 6, counts.test)
     let controls = source.customDataset == nil ? 0 : test
     let others =
       variants + swaps + sampled + controls + (source.format.masksMarkIrrelevantRegion ? Self.artifactPasses * test : 0)

@@ -31,10 +31,6 @@ final class SharedEvaluation: SharedFeatures {
     self.stored = stored
   }
 
-  func images(named name: String, make: () -> [ImageDataset]) throws -> [ImageDataset] {
-    try stored.cache.shared("\(sets.original.digest) \(sets.positions(of: .test)) \(name)", make)
-  }
-
   func outputs(of edited: [ImageDataset], position: (first: Int, total: Int)) -> (Range<Int>) -> any StoredOutputs {
     stored.outputs(ofEdited: edited, from: sets, position: position)
   }

@@ -55,7 +55,7 @@ extension Experiment {
       `methods` is a list of [attribution methods](reference-metrics.md#attribution-methods), or `all`; `hirescam` and \
       `gradcam` by default. `slow_method_images` is the number of test images per class for `integrated_gradients`, \
       `occlusion`, deletion and insertion. `robustness: false` skips the tests that edit irrelevant regions. \
-      `concepts: false` skips the search for [concepts](concepts.md), their tests and that of the framing. \
+      `concepts: false` skips the search for [concepts](cues.md), and the tests of concepts and properties. \
       `variants: false` skips the tests with a demo dataset's \
       shortcut removed, added or swapped. For two classes, `sensitivity: 0.9` sets the \
       [threshold](testing.md#probabilities-and-the-threshold) for this sensitivity instead of the best balanced \

@@ -52,16 +52,16 @@ extension MitigationSettings {
     Setting(
       Field.ignore.rawValue,
       """
-      The numbers of [concepts](concepts.md), whose regions take the place of the masks, such as `[1, 3]`. The default \
-      `type` is then `logit_pairing`, which also takes `framing`.
+      [Cues](cues.md): numbers of concepts, whose regions take the place of the masks, such as `[1, 3]`. The default \
+      `type` is then `logit_pairing`, which also takes the names of properties and columns.
       """
     ) { settings, value in
-      let items = value.node.list == nil ? [value] : try value.items(expected: "concepts")
-      let takesFraming = settings.type.effects.contains(.pairsImages)
+      let items = value.node.list == nil ? [value] : try value.items(expected: "cues")
+      let takesNames = settings.type.effects.contains(.pairsImages)
       settings.ignored = Ignored(items.map { $0.node.text ?? "" })
-      guard let ignored = settings.ignored, takesFraming || !ignored.hasFraming else {
+      guard let ignored = settings.ignored, takesNames || ignored.names.count == ignored.numbers.count else {
         let numbers = "numbers of concepts from 1 to \(Concept.numbers.upperBound)"
-        throw value.error(expected: numbers + (takesFraming ? ", or `framing`" : ""), found: value.node.flowText)
+        throw value.error(expected: numbers + (takesNames ? ", properties or columns" : ""), found: value.node.flowText)
       }
     },
     Setting(

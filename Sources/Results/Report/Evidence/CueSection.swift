@@ -1,8 +1,9 @@
 import Conclusions
-import Studies
+import Documents
+import Evaluation
 
-/// The section with the pictures of the concepts, and the tests of whether the arms follow them.
-struct ConceptSection {
+/// The section with the pictures of the cues, and their ranking for each arm.
+struct CueSection {
   let analysis: Analysis
 
   /// The experiment or the label that the leading finding is about.
@@ -14,25 +15,22 @@ struct ConceptSection {
     let figures = try analysis.tasks.filter { _ in hasPictures }.map { task -> Figure? in
       let label = task.experiments.first { $0.name == main.name } ?? task.experiments[0]
       let illustrated = task.experiments.compactMap(\.concepts).first { $0.profiles.contains { !$0.pictures.isEmpty } }
-      guard let record = label.concepts else { return nil }
-      return try ConceptFigure(
-        record: record, illustrated: illustrated ?? record, format: label.source.format,
+      return try CueFigure(
+        found: label.dataset?.found ?? FoundCues(), illustrated: illustrated, format: label.source.format,
         className: label.source.className(at:)
       )
-      .figure(followed: label.followings.flatMap(\.concepts))?
-      .introduced(by: "Experiment \(label.name)", name: "\(label.name)-concepts")
+      .figure(of: label.reliances[label.chosenArm.name] ?? [])?
+      .introduced(by: "Experiment \(label.name), \(label.chosenArm.quotedName)", name: "\(label.name)-cues")
     }
     let tables = analysis.stacked { experiment in
-      let arms = analysis.counts.pending > 0 ? [] : experiment.arms.filter(\.isSelected)
-      return [
-        ConceptFigure.table(of: experiment.concepts?.concepts.all ?? [], tests: arms.map { ($0.name, $0.conceptTests) })
-      ]
+      let arms = ([experiment.chosenArm] + experiment.arms.filter(\.isSelected)).map(\.name).uniqued()
+      return [CueTable(models: arms.map { ($0, experiment.reliances[$0] ?? []) }).table]
     }
     let lacksConcepts = analysis.counts.pending == 0 && main.settings.findsConcepts && main.concepts == nil
     let note =
       "The concepts are missing. `heatsweep run` looks for them when the trials have ended, if it can get DINOv2."
     return Section(
-      id: "concepts", title: "Concepts", style: .finding,
+      id: "cues", title: "Cues", style: .finding,
       blocks: figures.blocks + tables + (lacksConcepts ? [.paragraph(RichText(markingCodeIn: note))] : []))
   }
 }

@@ -1,6 +1,7 @@
 import Cluster
 import Datasets
 import Documents
+import Evaluation
 import Files
 import Foundation
 import Images
@@ -15,17 +16,53 @@ import Training
 import TrialResults
 
 extension Study {
-  /// Returns the concepts of all experiments. Those that an output directory lacks are found, and stored there.
+  /// The number of labels that have examples of their cues, which take a megabyte each.
+  private static let maxIllustratedCount = 16
+
+  /// Measures the properties of the experiments for which an output directory lacks them, and stores them there.
+  func findProperties(in directory: URL, datasets: DatasetStore, heedStop: () throws -> Void) throws {
+    var found = storedCues(in: directory)
+    guard found.values.contains(where: { $0.properties == nil }) else { return }
+    let seed = RandomGenerator.derive(seed, "concepts")
+    var edits = LaterEdits(in: directory)
+    for group in experimentsByBaseName {
+      var finder = PropertyFinder()
+      for (index, label) in group.enumerated() where label.findsConcepts && found[label.name]?.properties == nil {
+        try heedStop()
+        guard let images = try examinedImages(of: label, seed: seed, datasets: datasets),
+          let dataset = try label.source.customDataset?.load(from: datasets)
+        else { continue }
+        let dismissed = label.source.customDataset?.settings.dismissedColumns ?? []
+        var record = finder.record(of: images, origin: originOfCues(in: label), dismissed: dismissed, seed: seed)
+        var known = FoundCues(properties: record)
+        known.columns = dataset.summary.screening.reported.columns.compactMap { screened in
+          let column = dataset.columns.first { $0.name == screened.name }
+          return column.map { column in
+            .init(screened, values: record.folds.map { column.subset($0.positions).indices })
+          }
+        }
+        let cues = known.all(hasEdits: true)
+        if index < Self.maxIllustratedCount { record.examples = PropertyFinder.examples(of: cues, in: images) }
+        found[label.name]?.properties = record
+        edits.remove(cues, of: label.name)
+      }
+    }
+    try edits.write(to: directory)
+    let records = experiments.compactMap { found[$0.name]?.properties }
+    try DurableFile.write(JSONEncoder.stable.encode(records), to: OutputEntry.properties.url(in: directory).path)
+  }
+
+  /// Finds the concepts of the experiments for which an output directory lacks them, and stores them there.
   /// - Throws: `HeatsweepError` if DINOv2 is not available, and the errors of reading the images.
-  @discardableResult
   func findConcepts(
     in directory: URL, datasets: DatasetStore, features: FeatureCache, device: DeviceRequest,
     heedStop: () throws -> Void = {}
-  ) throws -> [ConceptRecord] {
-    var records = storedConcepts(in: directory)
+  ) throws {
+    let found = storedCues(in: directory)
+    var records = experiments.compactMap { found[$0.name]?.concepts }
     let known = records.map(\.experiment)
     let pending = experimentsByBaseName.filter { $0.contains { $0.findsConcepts && !known.contains($0.name) } }
-    guard !pending.isEmpty else { return records }
+    guard !pending.isEmpty else { return }
     try WeightsDownload.fetchConceptNetwork()
     let progress = ProgressLine()
     defer { progress.update(nil) }
@@ -44,32 +81,38 @@ extension Study {
           progress.update("Looking for concepts: \($0)")
         }
       }
-      records += try finder.records(origins: labels.map(originOfConcepts), after: stored)
-      // Concepts that were pasted before may have had other numbers.
-      edits.remove(experiments: new.map(\.name))
+      for record in try finder.records(origins: labels.map(originOfCues), after: stored) {
+        records.append(record)
+        // Concepts that were pasted before may have had other numbers.
+        edits.remove(Edit.paste.cues?(FoundCues(concepts: record)) ?? [], of: record.experiment)
+      }
     }
     try edits.write(to: directory)
     let table = try conceptTable(of: records, datasets: datasets)
     try DurableFile.write(Data(table.utf8), to: OutputEntry.conceptTable.url(in: directory).path)
     try DurableFile.write(JSONEncoder.stable.encode(records), to: OutputEntry.concepts.url(in: directory).path)
-    return records
   }
 
-  /// Finds the concepts with the directory locked, so that `stop` reaches this process as it does a coordinator.
-  func findConceptsBeforeTrials(
-    in directory: URL, datasets: DatasetStore, features: FeatureCache, device: DeviceRequest
-  ) throws -> [ConceptRecord] {
-    let stored = storedConcepts(in: directory)
-    guard stored.count < experiments.count(where: \.findsConcepts) else { return stored }
-    try WeightsDownload.fetchConceptNetwork()
+  /// Finds the cues that the arms need with the directory locked, so that `stop` reaches this process as it does a
+  /// coordinator.
+  func findCuesBeforeTrials(in directory: URL, datasets: DatasetStore, features: FeatureCache, device: DeviceRequest)
+    throws
+  {
+    let stored = storedCues(in: directory).values
+    let needsConcepts = namesConcepts && stored.contains { $0.concepts == nil }
+    let needsProperties = ignoredCues.contains { !$0.properties.isEmpty } && stored.contains { $0.properties == nil }
+    guard needsConcepts || needsProperties else { return }
+    if needsConcepts { try WeightsDownload.fetchConceptNetwork() }
     try directory.makeDirectory()
     let control = StudyControl(directory: directory)
     do {
-      return try withExtendedLifetime(StudyStore.lock(directory)) {
-        let records = try findConcepts(
-          in: directory, datasets: datasets, features: features, device: device, heedStop: control.heedStop)
+      try withExtendedLifetime(StudyStore.lock(directory)) {
+        if needsProperties { try findProperties(in: directory, datasets: datasets, heedStop: control.heedStop) }
+        if needsConcepts {
+          try findConcepts(
+            in: directory, datasets: datasets, features: features, device: device, heedStop: control.heedStop)
+        }
         try control.heedStop()
-        return records
       }
     } catch is StudyControl.Stopped {
       throw ExitRequest.logStopped(resumeCommand: CurrentExecutable.commandLine)
@@ -114,7 +157,9 @@ extension ConceptFinder {
     // Some of the stored labels may have been added as well, and had no part in the choice.
     for count in (1...stored.count).reversed() {
       let all = records(origins: origins, chosenBy: count)
-      if all[0].profiles == first.profiles { return Array(all.dropFirst(stored.count)) }
+      if all[0].profiles.map(\.frequencies) == first.profiles.map(\.frequencies) {
+        return Array(all.dropFirst(stored.count))
+      }
     }
     throw HeatsweepError(
       "\(first.experiment): this machine finds other concepts than the stored ones; to add labels, use another --output"

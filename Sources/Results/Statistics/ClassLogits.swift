@@ -1,5 +1,4 @@
 import Foundation
-import Statistics
 
 /// The calibrated logit of each class for the test images.
 package struct ClassLogits: Sendable, Equatable {

@@ -1,0 +1,92 @@
+import Evaluation
+import Statistics
+import TrialResults
+
+/// Measures the `Reliance` of some models of one arm on cues.
+struct CueTester {
+  private let folds: [[ModelTest]]
+  private let validationAccuracy: Estimate?
+  private let classCount: Int
+  private let testCount: Int
+
+  /// Whether the logits of the test images are known, and those of the images that give the gap.
+  private let hasLogits: Bool
+
+  /// The responses to the test images, by whether they are logits. Earlier versions have stored only the decisions on
+  /// edited images, which need a gap of the same kind.
+  private let unedited: [Bool: Responses]
+
+  /// The responses to the validation images; `nil` if the gap is that of the test images.
+  private let validation: Responses?
+
+  init(_ cues: [Cue], folds: [[ModelTest]], validationAccuracy: Estimate?, labelCount: Int) {
+    let models = folds.joined()
+    let validated = models.compactMap(\.result.validation?.outcomes)
+    self.folds = folds
+    self.validationAccuracy = validationAccuracy
+    classCount = models.first?.outcomes.classCount ?? 2
+    testCount = labelCount * cues.reduce(0) { $0 + ($1.measures.isEmpty ? 0 : 1) + ($1.change == nil ? 0 : 1) }
+    hasLogits =
+      models.allSatisfy(\.outcomes.hasLogits) && (validationAccuracy == nil || validated.count == models.count)
+    let kinds = hasLogits ? [true, false] : [false]
+    unedited = Dictionary(
+      uniqueKeysWithValues: kinds.map { ($0, Responses(folds.map { $0.map(\.outcomes) }, usesLogits: $0)) })
+    validation = validated.isEmpty ? nil : Responses([validated], usesLogits: true)
+  }
+
+  private func gap(of classes: [Int], usesLogits: Bool) -> Slope? {
+    guard let accuracy = validationAccuracy else { return unedited[usesLogits]?.gap(of: classes) }
+    guard !usesLogits else { return validation?.gap(of: classes) }
+    // If errors are spread evenly, the gap of the decisions follows from the accuracy.
+    let count = Double(classCount)
+    let factor = count / (count - 1) * (1 / Double(classes.count) + 1 / (count - Double(classes.count)))
+    return accuracy.interval.map {
+      Slope(factor * (accuracy.value - 1 / count), halfWidth: factor * (accuracy.value - $0.lower))
+    }
+  }
+
+  /// Returns the test for the classes that the cue moves the logits to most clearly.
+  private func test(
+    _ evidence: Reliance.Test.Evidence, _ sides: [(classes: [Int], scale: Double, slope: Slope?)], usesLogits: Bool,
+    accuracies: (_ side: Int) -> (Double?, Double?)
+  ) -> Reliance.Test? {
+    let ranks = sides.map { $0.slope?.t ?? -.infinity }
+    guard let best = ranks.indices.max(by: { ranks[$0] < ranks[$1] }), let slope = sides[best].slope,
+      let gap = gap(of: sides[best].classes, usesLogits: usesLogits),
+      let fraction = slope.times(sides[best].scale, over: gap)
+    else { return nil }
+    let (before, after) = accuracies(best)
+    return Reliance.Test(
+      evidence: evidence, fraction: fraction, p: min(slope.p * Double(testCount * sides.count), 1),
+      accuracy: Drop(from: before.map { Estimate(value: $0) }, to: after.map { Estimate(value: $0) }))
+  }
+
+  func real(_ cue: Cue) -> Reliance.Test? {
+    guard let responses = unedited[hasLogits] else { return nil }
+    let values = cue.measures.map { measure in
+      zip(responses.folds, responses.images).map { fold, image in
+        fold < measure.values.count && image < measure.values[fold].count ? measure.values[fold][image] : .nan
+      }
+    }
+    let sides = zip(cue.measures, values).map { ($0.classes, $0.difference, responses.slope(of: $0.classes, on: $1)) }
+    return test(.association, sides, usesLogits: hasLogits) { side in
+      let both = responses.accuracies(by: zip(values[side], responses.classes).map(cue.measures[side].agrees))
+      return (both?.agreeing, both?.misleading)
+    }
+  }
+
+  func edited(_ cue: Cue) -> Reliance.Test? {
+    guard let change = cue.change else { return nil }
+    let outcomes = [change.step.control, change.step.name].map { name in
+      folds.map { $0.compactMap { $0.outcomes(ofVersion: name) } }
+    }
+    let usesLogits = hasLogits && outcomes.joined().joined().allSatisfy(\.hasLogits)
+    let (control, edited) = (
+      Responses(outcomes[0], usesLogits: usesLogits), Responses(outcomes[1], usesLogits: usesLogits)
+    )
+    let sides = change.step.classes.isEmpty ? Set(edited.classes).sorted().map { [$0] } : [change.step.classes]
+    return test(.edit, sides.map { ($0, change.scale, control.shift(of: $0, to: edited)) }, usesLogits: usesLogits) {
+      (control.accuracy(besides: sides[$0]), edited.accuracy(besides: sides[$0]))
+    }
+  }
+}

@@ -1,0 +1,55 @@
+import Images
+
+/// Something by which a model might tell the classes apart. It has a value per image, or an edit, or both.
+package struct Cue: Sendable {
+  package enum Kind: String, Encodable, Sendable {
+    case concept, property, column
+  }
+
+  /// A value per image that is higher in the training images of some classes.
+  package struct Measure: Sendable {
+    /// The classes that high values point to.
+    package let classes: [Int]
+
+    /// The mean value in the training images of these classes, minus that in the others.
+    package let difference: Double
+
+    /// The value above which an image points to the classes.
+    package let midpoint: Double
+
+    /// The value of each test image, by fold; NaN if it is unknown.
+    package let values: [[Double]]
+
+    /// The text of a column that each value stands for.
+    package var texts: [Double: String] = [:]
+
+    /// Returns whether a value points to the side that a class is on; `nil` if it is unknown.
+    package func agrees(_ value: Double, with classIndex: Int) -> Bool? {
+      value.isNaN ? nil : (value > midpoint) == classes.contains(classIndex)
+    }
+  }
+
+  /// An edit that adds the cue to images, with its control.
+  package struct Change: Sendable {
+    package var step: Edit.Step
+
+    /// What the edit does, such as "making images of another class blurrier".
+    package let action: String
+
+    /// The difference between the classes as a multiple of the edit.
+    package var scale = 1.0
+  }
+
+  /// The name in `cues.csv`, such as `concept_1`, `color` or that of a column.
+  package let name: String
+
+  package let kind: Kind
+
+  /// One, or several if the values can tell several classes from the rest.
+  package var measures: [Measure] = []
+
+  package var change: Change?
+
+  /// Whether `ignore` takes the `name`.
+  package var canBeIgnored = false
+}
