@@ -392,6 +392,13 @@ extension EndToEndTests {
       #expect(!sandbox.exists("slurm-jobs/used-time.json"))
     }
 
+    @Test func `jobs that have trained the models also edit and occlude`() throws {
+      let local = try sandbox.runStudyWithModelTasks()
+      let study = try cluster.submit(["tiny.yaml", "--output", "output", "--device", "cpu", "--slurm", "2"])
+      try study.waitForJobs()
+      try sandbox.expectModelTasks(of: local, in: study.coordinatorLog)
+    }
+
     @Test func `study fails if the jobs of all its workers do`() throws {
       try sandbox.write(Self.quick, to: "small.yaml")
       try cluster.submit(Self.arguments + Self.hook + ["--prologue", #"test -z "$SLURM_ARRAY_JOB_ID""#]).waitForJobs()

@@ -7,7 +7,7 @@ import Terminal
 import Training
 
 /// The location and the size limit of the cache for images, pretrained weights and features of frozen layers.
-package struct CacheSettings {
+package struct CacheSettings: Sendable {
   /// The directory that the user has set; `nil` for the default.
   private let path: String?
 

@@ -141,7 +141,7 @@ extension CoordinatorStateMachine {
   mutating func assign(_ number: Int, to worker: WorkerEntry, reason: String? = nil) {
     matchDevice(of: number, to: worker.device)
     trials[number].beginAttempt()
-    let token = configuration.token(number, trials[number].stored.attempts, worker.domain.keyName)
+    let token = token(of: number, attempt: trials[number].stored.attempts, keyName: worker.domain.keyName)
     let attempt = TrialAttempt(trialNumber: number, number: trials[number].stored.attempts, token: token)
     let lease = lease(attempt, to: worker)
     sendAssignment(lease)
@@ -165,7 +165,8 @@ extension CoordinatorStateMachine {
     guard let worker = workers[identity], hasValidToken(report.attempt, from: identity) else {
       // A worker repeats its report until it is acknowledged; warns only once.
       let isNew = workers[identity].map { report.requestNumber >= $0.requestNumber } ?? false
-      if isNew, trials.find(report.attempt.trialNumber)?.state.isFinal == false {
+      let number = report.attempt.trialNumber
+      if isNew, !isTask(number), trials.find(number)?.state.isFinal == false {
         warn(of: Refusal(.result, of: report.attempt), from: identity, because: "its attempt is no longer valid")
       }
       return acknowledge(report.attempt, .unknownTrial, to: identity)
@@ -358,7 +359,7 @@ extension CoordinatorStateMachine {
     if let lease { remove(lease) }
     let failures = trial.stored.failures + 1
     // Otherwise, all of these hosts may be at fault. If others can connect, a healthy one may join during the backoff.
-    let isTrialAtFault = !acceptsRemoteWorkers || domains.contains(where: workers.isProven)
+    let isTrialAtFault = !acceptsRemoteWorkers || isTask(trial.number) || domains.contains(where: workers.isProven)
     let isFinal = failures >= (isTrialAtFault ? timing.maxFailures : 3 * timing.maxFailures)
     if isFinal { cancelLeases(of: trial.number) }
     let hasFailedElsewhere = domains.contains { $0 != worker.domain && workers.isProven($0) }

@@ -145,13 +145,14 @@ extension CoordinatorStateMachine {
     guard configuration.dismissesIdleWorkers, drainReason == nil, workers.isAnyWaiting, upcomingCount == 0,
       order[finishedPrefixLength...].allSatisfy({ trials[$0].state.isFinal || trials[$0].state == .running })
     else { return }
+    guard firstTaskNumber == nil, !areTrialsFinished else { return }
     var surplus = workers.filter(\.isWaiting)
     for owner in workers where owner.trialNumber != nil && !surplus.isEmpty {
       // A retry needs the same kind of device, and the owner's host may be what fails.
       let matching = surplus.indices.filter { surplus[$0].device == owner.device }
       surplus.remove(at: matching.first { surplus[$0].domain != owner.domain } ?? matching.first ?? 0)
     }
-    for worker in surplus {
+    for worker in surplus where now - worker.waitStart >= timing.dismissalDelay {
       dismiss(worker.identity)
     }
   }

@@ -63,6 +63,12 @@ package struct CoordinatorStateMachine: Sendable {
 
     /// Appends trials, which are assigned after all others.
     case add(TrialAddition)
+
+    /// Appends tasks, once all trials are finished; see `isTask`.
+    case addTasks([PlannedTrial])
+
+    /// No further tasks follow, and the unfinished ones are cancelled.
+    case endTasks
   }
 
   package struct Configuration: Sendable {
@@ -83,6 +89,9 @@ package struct CoordinatorStateMachine: Sendable {
 
     /// Whether workers that are no longer needed exit before the study ends, since they occupy an allocation.
     package var dismissesIdleWorkers = false
+
+    /// Whether workers stay after the last trial, until `endTasks`.
+    package var expectsTasks = false
 
     /// A permutation of the first trial numbers, in which these trials are assigned. Any others follow by number.
     package var order: [Int] = []
@@ -124,7 +133,16 @@ package struct CoordinatorStateMachine: Sendable {
   var excludedKeyNames: Set<String> = []
 
   /// The numbers of the trials, in the order in which they are assigned.
-  private(set) var order: [Int]
+  var order: [Int]
+
+  /// Whether the workers are kept for tasks.
+  package internal(set) var expectsTasks: Bool
+
+  /// The number of the first task; `nil` before the first `addTasks`.
+  package internal(set) var firstTaskNumber: Int?
+
+  /// The latest time at which a worker was registered, or tasks were added.
+  var lastTaskActivity: Duration = .zero
 
   /// See `TrialAddition.upcomingCount`.
   private(set) var upcomingCount: Int
@@ -174,6 +192,7 @@ package struct CoordinatorStateMachine: Sendable {
     precondition(trials.indices.allSatisfy { trials[$0].number == $0 }, "trials are numbered 0, 1, 2, ...")
     order = configuration.order + trials.indices.dropFirst(configuration.order.count)
     upcomingCount = configuration.upcomingCount
+    expectsTasks = configuration.expectsTasks
     precondition(order.sorted() == Array(trials.indices), "the order contains each trial once")
     self.trials = trials.map { ScheduledTrial(stored: $0) }
     self.sharedFiles = Dictionary(uniqueKeysWithValues: sharedFiles.map { ($0.file.name, $0) })
@@ -183,8 +202,11 @@ package struct CoordinatorStateMachine: Sendable {
     self.reattachmentTimeout = reattachmentTimeout
   }
 
-  /// Whether every trial is finished, and no further ones are expected.
-  package var isComplete: Bool {
+  /// Whether no work is left, and none is expected.
+  package var isComplete: Bool { !expectsTasks && areTrialsFinished }
+
+  /// Whether every trial and task is finished, and no further trials are expected.
+  package var areTrialsFinished: Bool {
     // Trials are accessed by index, since iterating would copy each of them.
     upcomingCount == 0 && order[finishedPrefixLength...].allSatisfy { trials[$0].state.isFinal }
   }
@@ -204,6 +226,7 @@ package struct CoordinatorStateMachine: Sendable {
       checkTrials()
       checkUploads()
       dismissIdleWorkers()
+      cancelTasksWithoutWorkers()
     case .message(.hello(let hello), let identity, let keyName): register(hello, from: identity, keyName: keyName)
     case .message(let message, let identity, _): receive(message, from: identity)
     case .uploadOpened(let upload, let identity, let offset): didOpen(upload, from: identity, offset: offset)
@@ -233,6 +256,10 @@ package struct CoordinatorStateMachine: Sendable {
     case .drainWhenIdle(let reason): deferredDrainReason = reason
     case .cancel(let number): cancel(number, because: .request)
     case .add(let addition): add(addition)
+    case .addTasks(let tasks): add(tasks: tasks)
+    case .endTasks:
+      expectsTasks = false
+      cancelTasks()
     }
     while finishedPrefixLength < order.count, trials[order[finishedPrefixLength]].state.isFinal {
       finishedPrefixLength += 1
@@ -308,6 +335,8 @@ package struct CoordinatorStateMachine: Sendable {
 
   mutating func drain(_ reason: String) {
     drainReason = reason
+    // A study that is stopped during its last trial is still complete once that is finished.
+    if firstTaskNumber == nil { expectsTasks = false }
     for worker in workers {
       send(.drain(Reason(reason)), to: worker.identity)
     }
@@ -332,7 +361,7 @@ package struct CoordinatorStateMachine: Sendable {
     guard trials.find(attempt.trialNumber)?.stored.openAttempts.contains(attempt.number) == true,
       let domain = workers[identity]?.domain
     else { return false }
-    return attempt.token == configuration.token(attempt.trialNumber, attempt.number, domain.keyName)
+    return attempt.token == token(of: attempt.trialNumber, attempt: attempt.number, keyName: domain.keyName)
   }
 
   /// Leases an attempt to a worker. Only this method adds a lease, and only `remove` removes one.

@@ -37,6 +37,9 @@ package struct Timing: Sendable, Equatable {
   /// Time during which a machine (`FailureDomain`) gets no trials after several failures.
   package var quarantineDuration: Duration = .seconds(600)
 
+  /// The time for which a worker is idle before it may be dismissed.
+  package var dismissalDelay: Duration = .zero
+
   /// Silence of the coordinator after which a worker exits. Its results stay on disk.
   package var coordinatorTimeout: Duration = .seconds(600)
 

@@ -52,6 +52,7 @@ package struct WorkerEntry: Sendable {
   var lastDownload: ChunkRequest?
 
   package internal(set) var isWaiting = false
+  var waitStart: Duration = .zero
 
   /// Whether the worker was told to exit because it is no longer needed. It gets no further trial.
   var isDismissed = false
@@ -112,6 +113,7 @@ package struct WorkerTable: Sendable, Sequence {
     guard let old = entries[identity] else { return }
     var worker = old
     change(&worker)
+    if !old.isWaiting { worker.waitStart = now }
     entries[identity] = worker
     if worker.isWaiting, !old.isWaiting { queue.append(identity) }
     if old.isWaiting, !worker.isWaiting { queue.removeAll { $0 == identity } }

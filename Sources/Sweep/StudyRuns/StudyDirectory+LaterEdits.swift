@@ -42,40 +42,6 @@ extension StudyDirectory {
       return steps.isEmpty ? nil : (record, steps)
     }
   }
-
-  /// Runs the edits, and stores their results as they become known.
-  /// - Parameter willTest: receives the index of each model.
-  package func run(
-    _ pending: [PendingEdits], datasets: DatasetStore, features: FeatureCache, willTest: (Int) throws -> Void
-  )
-    throws
-  {
-    var stored = LaterEdits(in: url)
-    // The file has all models, so that writing it after each would take quadratic time.
-    var throttle = Throttle()
-    for (index, (record, steps)) in pending.enumerated() {
-      guard let unedited = record.result?.test else { continue }
-      try willTest(index)
-      let trial = record.trial
-      let images = TrialImages(try ImageSets(ImageSets.Source(of: trial), from: datasets))
-      var trainer = TrialTrainer(
-        trial: trial, images: images, pretrained: try WeightsCache.shared.weights(for: trial), directory: url)
-      trainer.featureCache = features
-      let results = try trainer.run(steps, on: model(of: record), unedited: unedited)
-      for (step, result) in zip(steps, results) { stored.add(result, of: step, to: record) }
-      if throttle.isReady || index == pending.count - 1 {
-        let duration = try ContinuousClock().measure { try stored.write(to: url) }
-        throttle.recordWork(lasting: duration)
-      }
-      let file = record.examplesFile(in: OutputEntry.models.url(in: url))
-      let shown = results.flatMap(\.examples)
-      guard !shown.isEmpty, var examples = try? TrialExamples(contentsOf: file, of: trial),
-        !examples.examples.contains(where: { $0.swap != nil })
-      else { continue }
-      examples.append(shown)
-      try examples.write(to: file, format: trial.experiment.source.format)
-    }
-  }
 }
 
 extension ExperimentAnalysis {

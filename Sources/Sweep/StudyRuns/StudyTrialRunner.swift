@@ -3,16 +3,17 @@ import Coordination
 import Datasets
 import Files
 import Foundation
+import Images
 import Kernels
 import Networks
 import Studies
 import Training
 import TrialResults
 
-/// Decodes and trains trials, which are opaque data to the cluster. Also runs inference on external test sets.
+/// Decodes and trains trials, which are opaque data to the cluster. Also applies their stored models.
 package struct StudyTrialRunner: TrialRunner {
   private let imageCache: ImageCache
-  private let weightsCache = WeightsCache()
+  private let weightsCache = WeightsCache.shared
   private let features: FeatureCache
   private let device: TrainingDevice
   private let buildID: String
@@ -38,7 +39,41 @@ package struct StudyTrialRunner: TrialRunner {
     switch try WorkerTask(payload: session.payload) {
     case .train(let trial): return try train(trial, in: session)
     case .classify(let chunk): return try device.infer { try chunkRunner.run(chunk, in: session) }
+    case .apply(let task):
+      do {
+        return try apply(task, in: session)
+      } catch let fault as WorkerFault {
+        // A fault would requeue the task without end, although the coordinator can do it.
+        throw HeatsweepError("\(fault)")
+      }
     }
+  }
+
+  private func apply(_ task: ModelTask, in session: TrialSession) throws -> TrialOutcome {
+    let trial = task.record.trial
+    try trial.pinInstructionSet()
+    let trainer = try loadTrainer(for: trial, in: session).0
+    var file = session.directory.deletingLastPathComponent().appending(path: trial.id)
+      .appending(path: TrialResult.weightsFileName)
+    if var remote = try session.remoteData(trial.modelRequestKey) {
+      // The file leaves this host with the task.
+      remote.cache = nil
+      file = session.stagingDirectory.appending(path: TrialResult.weightsFileName)
+      try DurableFile.write(try remote.contents(), to: file.path)
+    }
+    if let digest = task.record.result?.modelDigest, try blake2b(Data(mappingFileAt: file.path)) != digest {
+      throw HeatsweepError("the model's file is damaged")
+    }
+    let model = try trial.model(contentsOf: file, remoteData: session.remoteData)
+    let test = try imageCache.images(for: trial, remoteData: session.remoteData).test
+    let output = try device(for: trial).infer { try task.run(on: model, test: test) { trainer } }
+    let payload = try JSONEncoder.stable.encode(output)
+    return TrialOutcome(payload: payload, reproducible: payload, kind: .done)
+  }
+
+  /// A study with `device: cpu` runs on the CPU even if this worker has a GPU.
+  private func device(for trial: Trial) -> TrainingDevice {
+    trial.requiredDevice == .cpu ? .cpu : device
   }
 
   private func train(_ planned: Trial, in session: TrialSession) throws -> TrialOutcome {
@@ -51,11 +86,7 @@ package struct StudyTrialRunner: TrialRunner {
     var (trainer, imageLoadingTime) = try loadTrainer(for: trial, in: session)
     trainer.stagingDirectory = session.stagingDirectory
     trainer.pretrainingImages = try weightsCache.trainingImages(for: trial, remoteData: session.remoteData)
-    trainer.featureCache = features
-    trainer.delegate = SessionDelegate(trial: trial, session: session, didFinishBatch: didFinishBatch)
-    features.share(through: session.fileExchange)
-    // A study with `device: cpu` is trained on the CPU even if this worker has a GPU.
-    let usedDevice = trial.requiredDevice == .cpu ? .cpu : device
+    let usedDevice = device(for: trial)
     trainer.usesMixedPrecision = trial.allowsMixedPrecision && usedDevice.hasBFloat16
     var result = try usedDevice.run(trainer.run)
     var machine = MachineInfo.current
@@ -75,7 +106,11 @@ package struct StudyTrialRunner: TrialRunner {
       let start = ContinuousClock.now
       let images = try imageCache.images(for: trial, remoteData: session.remoteData, progress: session.reportSetup)
       let duration = ContinuousClock.now - start
-      return (TrialTrainer(trial: trial, images: images, pretrained: weights, directory: session.directory), duration)
+      var trainer = TrialTrainer(trial: trial, images: images, pretrained: weights, directory: session.directory)
+      trainer.featureCache = features
+      trainer.delegate = SessionDelegate(trial: trial, session: session, didFinishBatch: didFinishBatch)
+      features.share(through: session.fileExchange)
+      return (trainer, duration)
     } catch let error where error is WeightsError || error is ImagesUnavailableError {
       // Another machine may have the files, so this is not a failure of the trial.
       throw WorkerFault("\(error)")

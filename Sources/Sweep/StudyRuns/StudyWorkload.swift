@@ -58,7 +58,7 @@ final class StudyWorkload: Workload {
   }
 
   func data(named name: String) throws -> (bytes: Data, path: String?)? {
-    guard let source = images[name] else { return weights[name]?.dataForWorkers }
+    guard let source = images[name] else { return weights[name]?.dataForWorkers ?? model(named: name) }
     do {
       if source.imageSource.generator != nil, let file = run.generatedImages?.appending(path: source.fileName) {
         return (try Data(contentsOf: file, options: .alwaysMapped), file.path)
@@ -67,6 +67,19 @@ final class StudyWorkload: Workload {
     } catch {
       throw HeatsweepError("\(error)", kind: error.isDiskFull ? .diskFull : .other)
     }
+  }
+
+  /// Returns the file of a trained model, for a `ModelTask`.
+  private func model(named name: String) -> (bytes: Data, path: String?)? {
+    let id = search.withLock { $0.records.first { $0.trial.modelRequestKey == name }?.trial.id }
+    guard let folder = id.map({ OutputEntry.modelDirectory(ofTrial: $0, in: run.directory) }) else { return nil }
+    let path = folder.appending(path: TrialResult.weightsFileName).path
+    return (try? Data(mappingFileAt: path)).map { ($0, path) }
+  }
+
+  /// Returns whether a number is that of a `ModelTask`, whose result `ModelTaskStore` checks.
+  private func isTask(_ number: Int) -> Bool {
+    placement.withLock { number >= $0.pairKeys.count }
   }
 
   func begin() throws -> TrialAddition {
@@ -129,19 +142,21 @@ final class StudyWorkload: Workload {
   }
 
   func answer(to query: String, ofTrial number: Int) throws -> QueryAnswer? {
-    guard let answer = try search.withLock({ try $0.answer(to: query, ofTrial: number) }) else { return nil }
+    guard !isTask(number), let answer = try search.withLock({ try $0.answer(to: query, ofTrial: number) }) else {
+      return nil
+    }
     let states = try answer.changedStates.mapValues(JSONEncoder.stable.encode)
     return QueryAnswer(answer.json, changes: states.map { .decided(searchState: $0.value, trial: $0.key) })
   }
 
   /// Returns the trials of all arms that have the experiment and the replicate of a trial.
   func pairedTrials(of number: Int) -> [Int] {
-    placement.withLock { $0.numbersByPairKey[$0.pairKeys[number], default: []] }
+    isTask(number) ? [] : placement.withLock { $0.numbersByPairKey[$0.pairKeys[number], default: []] }
   }
 
-  /// Returns whether a trial trains on the cached features of a frozen backbone.
+  /// Returns whether a trial trains on the cached features of a frozen backbone, or a task may need them.
   func usesFeatures(_ number: Int) -> Bool {
-    placement.withLock { $0.trialsWithFeatures.contains(number) }
+    isTask(number) || placement.withLock { $0.trialsWithFeatures.contains(number) }
   }
 
   /// Compares a result of a hyperparameter search with the best so far; `nil` for other trials, and while throttled.
@@ -159,6 +174,7 @@ final class StudyWorkload: Workload {
   }
 
   func maxFileSize(_ kind: FileOffer.Kind, ofTrial number: Int) -> Int {
+    guard !isTask(number) else { return 0 }
     let trial = trial(number)
     return switch kind {
     case .checkpoint: Checkpoint.maxSize(for: trial)
@@ -169,7 +185,7 @@ final class StudyWorkload: Workload {
   }
 
   func maxEpochCount(ofTrial number: Int) -> Int {
-    trial(number).arm.epochs
+    isTask(number) ? 0 : trial(number).arm.epochs
   }
 
   func plannedWork(ofTrial number: Int) -> Double {
@@ -182,6 +198,7 @@ final class StudyWorkload: Workload {
   }
 
   private func validationError(of report: ResultReport, files directory: URL?) -> String? {
+    guard !isTask(report.attempt.trialNumber) else { return nil }
     let trial = trial(report.attempt.trialNumber)
     guard let result = try? JSONDecoder().decode(TrialResult.self, from: report.payload) else {
       return "it cannot be decoded"

@@ -10,6 +10,9 @@ package enum WorkerTask: Codable {
   /// Classifies a chunk of an external test set.
   case classify(chunk: ChunkTask)
 
+  /// Applies the stored model of a trial.
+  case apply(task: ModelTask)
+
   /// Decodes the form in which the cluster stores and sends a task.
   package init(payload: Data) throws {
     self = try JSONDecoder().decode(WorkerTask.self, from: payload)
@@ -24,7 +27,7 @@ extension Trial {
   /// Decodes the payload of a study's trial.
   package init(payload: Data) throws {
     guard case .train(let trial) = try WorkerTask(payload: payload) else {
-      throw HeatsweepError("expected a trial of a study, found a chunk of an external test")
+      throw HeatsweepError("expected a trial of a study, found another task")
     }
     self = trial
   }

@@ -34,6 +34,8 @@ package final class TerminalDisplay: StudyObserver {
   }
 
   private func lines(_ status: StudyStatus) -> [Screen.Line] {
+    // The steps between the tasks of a `FollowUp` draw their own progress.
+    guard !status.isComplete || status.workers.contains(where: { $0.trial != nil }) else { return [] }
     // Running hosts are represented by their workers.
     let otherHosts = (status.hosts ?? []).filter { !$0.isRunning }
     let hostLines = otherHosts.map { Screen.Line(text: $0.line(at: status.time)) }

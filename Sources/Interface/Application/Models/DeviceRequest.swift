@@ -6,7 +6,7 @@ import StudyRuns
 import Terminal
 
 /// The device on which a user wants trained models to run.
-package struct DeviceRequest {
+package struct DeviceRequest: Sendable {
   let setting: DeviceSetting
   private let python: String
 

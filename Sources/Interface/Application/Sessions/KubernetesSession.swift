@@ -7,7 +7,7 @@ import Processes
 import StudyRuns
 
 /// The client side of a run on Kubernetes: submits the study, shows its progress, and writes the report when its
-/// results have been downloaded. The pods only train, and need nothing from this process; see `PodCommand`.
+/// results have been downloaded. The pods need nothing from this process; see `PodCommand`.
 final class KubernetesSession {
   private enum Ending {
     /// The study has ended or was stopped, and its results are in the output directory.
@@ -107,7 +107,11 @@ final class KubernetesSession {
     try directory.makeDirectory()
     try session.submit(to: jobs) {
       // Only now that the edited study is stored is it known whether the edit has added any trial.
-      try StudyDirectory.status(of: directory).isComplete ? nil : request
+      guard try !StudyDirectory.status(of: directory).isComplete else { return nil }
+      // The workers paste the concepts, and the coordinator's pod is too small to find them.
+      session.findConcepts(heedStop: signals.check)
+      try signals.check()
+      return request
     }
     return true
   }

@@ -8,9 +8,9 @@ import StudyRuns
 import ZeroMQ
 
 /// The validated options that say where and how a study runs, from a command line or from its output directory.
-package struct LaunchConfiguration {
+package struct LaunchConfiguration: Sendable {
   /// Whether the study runs in the foreground, in the background, or not at all. It is not stored.
-  package enum Mode {
+  package enum Mode: Sendable {
     /// The study runs in the foreground.
     case attached
 

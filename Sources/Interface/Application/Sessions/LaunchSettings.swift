@@ -3,7 +3,7 @@ import Foundation
 
 /// The options that say where and how a study runs, as they are stored, merged and shown: as unchecked text,
 /// with absolute paths. `LaunchConfiguration` validates them, whether they come from a command line or from a file.
-package struct LaunchSettings: Codable, Equatable {
+package struct LaunchSettings: Codable, Equatable, Sendable {
   /// Where the workers run: on this machine, on SSH hosts, on a cluster, or wherever the user starts them.
   package enum Backend: String, CaseIterable {
     case local, hosts, slurm, kubernetes
@@ -15,7 +15,7 @@ package struct LaunchSettings: Codable, Equatable {
 
   /// The options of `heatsweep run`, whose help describes them, in the order in which they are shown. `--detach` is not
   /// stored, since it applies to one invocation.
-  package enum Name: String, Codable, CaseIterable {
+  package enum Name: String, Codable, CaseIterable, Sendable {
     case hosts, slurm, kubernetes, image, patch, context, namespace
     case externalWorkers = "external-workers"
     case bind, advertise, keys, workers
@@ -56,7 +56,7 @@ package struct LaunchSettings: Codable, Equatable {
     var isBackendSpecific: Bool { backends != Backend.allCases }
   }
 
-  struct Option: Codable, Equatable {
+  struct Option: Codable, Equatable, Sendable {
     let name: Name
 
     /// A value for each time that the option is given; empty if it takes no value, such as `--tensorboard`.

@@ -15,6 +15,7 @@ struct LocalWorkers {
   let deviceDescription: String
 
   let hasUnusableGPU: Bool
+  let gpuCount: Int
 
   /// A line for the user if the memory has lowered the default number of workers.
   let memoryNote: String?
@@ -40,6 +41,7 @@ struct LocalWorkers {
       + ["--python", launch.python] + launch.options.cache.arguments
     plan = LocalLauncher.Plan(command: command, count: workers.count, reservation: workers.share)
     deviceDescription = gpus?.line ?? "training on the CPU\(requested == .torchCPU ? " with PyTorch" : "")"
+    gpuCount = gpus?.count ?? 0
     hasUnusableGPU = gpus?.hasProblem == true
     if workers.device == .gpu, requested == .auto {
       fallback = try LocalWorkers(count: count, on: .cpu, memory: memory, launch: launch).plan

@@ -5,7 +5,7 @@ import Foundation
 import Studies
 
 /// The launch options that are not plain strings, parsed and validated.
-package struct ParsedOptions {
+package struct ParsedOptions: Sendable {
   /// The number of workers on this machine; `nil` for the default. Its range depends on the backend, and is checked by
   /// `LaunchSettings.validateCombination(in:)`.
   let workers: Int?

@@ -1,7 +1,9 @@
 import Cluster
 import Foundation
 import Launchers
+import Logging
 import Processes
+import StudyRuns
 import Terminal
 import ZeroMQ
 
@@ -10,13 +12,37 @@ extension StudySession {
   /// - Throws: after SIGTERM, the `ExitRequest` whose code makes Kubernetes restart the pod.
   package func runInPod() throws {
     let noWorkers = try LocalWorkers(count: 0, on: .cpu, launch: launch)
-    let coordinator = try makeCoordinator(with: noWorkers, observers: [makeDisplay()])
+    let coordinator = try makeCoordinator(with: noWorkers, observers: [makeDisplay()], findsConcepts: false)
     let wasStopped = try coordinator.run() == nil
     if wasStopped, coordinator.keepsExternalWorkers { throw ExitRequest(EX_TEMPFAIL) }
   }
 
+  /// Finds the concepts that the directory lacks. Errors are left to `writeReport`, which tries again.
+  func findConcepts(heedStop: () throws -> Void) {
+    let features = launch.options.cache.makeFeatureCache { Logger.console.warning("\($0)") }
+    _ = try? studyRun.study.findConcepts(
+      in: directory, datasets: studyRun.datasets, features: features,
+      device: DeviceRequest(for: studyRun.study, launch: launch), heedStop: heedStop)
+  }
+
+  /// Returns the work that `writeReport` would otherwise do alone, one model after another.
+  private func makeFollowUp(findsConcepts: Bool) -> FollowUp {
+    FollowUp { workers in
+      var results = try StudyDirectory(directory)
+      guard results.hasFinalModels else { return }
+      if findsConcepts, results.study.experiments.contains(where: \.findsConcepts) {
+        findConcepts(heedStop: workers.heedStop)
+        try workers.heedStop()
+        results = try StudyDirectory(directory)
+      }
+      try results.runModelTasks(on: workers)
+    }
+  }
+
+  /// - Parameter findsConcepts: whether this machine can search for concepts.
   func makeCoordinator(
-    with workers: LocalWorkers, sshLauncher: SSHLauncher? = nil, observers: [any StudyObserver]
+    with workers: LocalWorkers, sshLauncher: SSHLauncher? = nil, observers: [any StudyObserver],
+    findsConcepts: Bool = true
   ) throws -> Coordinator {
     let slurmJobs = settings.backend == .slurm ? SlurmJobs(directory: directory) : nil
     var options = CoordinatorOptions(
@@ -28,6 +54,12 @@ extension StudySession {
     options.keyDirectory = slurmJobs?.keys ?? launch.options.keyDirectory
     options.usedTimeFile = slurmJobs?.usedTimeFile
     options.dismissesIdleWorkers = slurmJobs != nil
+    // Many tests on edited images follow the trials, and a worker that has left would have to queue again.
+    if studyRun.study.experiments.contains(where: \.findsConcepts) { options.timing.dismissalDelay = .seconds(120) }
+    // The coordinator itself can use all cores of its machine, but only one GPU.
+    if settings.backend != .local || workers.gpuCount > 1 {
+      options.followUp = makeFollowUp(findsConcepts: findsConcepts)
+    }
     let sharesFeatures = !settings.contains(.noSharedFeatures)
     studyRun.configure(&options, maxSharedBytes: sharesFeatures ? launch.options.cache.maxFeatureBytes : nil)
     let tensorBoard = settings.contains(.tensorboard) ? [TensorBoardWriter.observer(of: directory)] : []

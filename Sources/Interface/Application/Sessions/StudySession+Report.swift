@@ -33,6 +33,8 @@ extension StudySession {
 }
 
 extension StudyDirectory {
+  var hasFinalModels: Bool { records.contains(where: \.isIncluded) && !records.contains { $0.state == .pending } }
+
   /// Computes what the finding needs besides the trials: the concepts, the later edits and the pending external tests.
   /// Returns the directory with these.
   /// - Parameter makeEvaluator: called for each test set; returns `nil` to test in this process.
@@ -49,7 +51,7 @@ extension StudyDirectory {
   private func testingConcepts(
     datasets: DatasetStore, cache: CacheSettings, device: DeviceRequest, heedStop: () throws -> Void
   ) throws -> StudyDirectory {
-    guard records.contains(where: \.isIncluded), !records.contains(where: { $0.state == .pending }) else { return self }
+    guard hasFinalModels else { return self }
     let progress = ProgressLine()
     defer { progress.update(nil) }
     let features = cache.makeFeatureCache { progress.print("warning: \($0)") }
@@ -61,7 +63,7 @@ extension StudyDirectory {
     }
     var results = try StudyDirectory(url)
     for stage in Edit.Stage.allCases {
-      let pending = results.pendingEdits(of: stage)
+      let pending = results.editTasks(of: stage)
       guard !pending.isEmpty else { continue }
       do {
         Threads.setCount(AvailableCores.count)
@@ -93,10 +95,9 @@ extension StudyDirectory {
       guard !models.isEmpty else { return false }
       Threads.setCount(AvailableCores.count)
       try device.infer {
-        for (index, pending) in models.enumerated() {
+        try run(models, datasets: datasets) {
           try heedStop()
-          progress.update("Computing heatmaps by occlusion: model \(index + 1) of \(models.count)")
-          try addOcclusionMaps(pending, datasets: datasets)
+          progress.update("Computing heatmaps by occlusion: model \($0 + 1) of \(models.count)")
         }
       }
     } catch let error where !(error is StudyControl.Stopped) {

@@ -8,7 +8,7 @@ import StudyRuns
 import Terminal
 
 /// Starts a study on the backend that the options select: this machine, SSH hosts, Slurm or Kubernetes.
-package struct StudySession {
+package struct StudySession: Sendable {
   /// What to train: the study, its trials and its output directory.
   let studyRun: StudyRun
 

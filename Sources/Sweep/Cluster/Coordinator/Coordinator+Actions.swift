@@ -10,8 +10,10 @@ extension Coordinator {
     for case .publish(let outputFiles, let trialNumber) in actions.fileTasks {
       files.link(outputFiles, of: stateMachine.trials[trialNumber].stored)
     }
+    let changes = actions.changes.filter { !stateMachine.isAboutTask($0) }
+    let events = actions.events.filter { !stateMachine.isAboutTask($0) }
     // If the disk is full, the next call retries. Nothing is sent before it is stored.
-    let newEvents = try waitingForSpace { try store.apply(actions.changes, events: actions.events, at: time) }
+    let newEvents = try waitingForSpace { try store.apply(changes, events: events, at: time) }
     isWaitingForSpace = newEvents == nil
     guard let newEvents else {
       // The protocol repeats lost messages. If the disk stays full for days, heartbeats would fill the memory.
@@ -33,6 +35,9 @@ extension Coordinator {
     }
     for event in newEvents {
       try publish(event, at: time)
+    }
+    for event in actions.events where stateMachine.isAboutTask(event) {
+      status.apply(event, at: time)
     }
     if !actions.changes.isEmpty { FaultPoint.messagesSent.hit() }
   }
@@ -69,6 +74,8 @@ extension Coordinator {
     for launcher in launchers {
       launcher.handle(event, status: status)
     }
+    // Tasks that no worker completes do not fail the study.
+    guard stateMachine.firstTaskNumber == nil else { return }
     // Local workers share the coordinator's disk and executable: another local worker would fail in the same way.
     switch event {
     case .workerFault(let worker, let reason) where localLauncher.owns(worker.identity):

@@ -66,9 +66,12 @@ extension Coordinator {
   }
 
   func pollLaunchers() throws {
+    needsWorkers = needsWorkers || !stateMachine.areTrialsFinished
+    guard needsWorkers else { return }
+    let lacksResults = !stateMachine.areTrialsFinished && stateMachine.firstTaskNumber == nil
     let monitors: [any WorkerMonitor] = launchers.filter(\.hasWorkers) + [monitor].compactMap(\.self)
     // Failures are checked before polling, so that the events that led to a failure are published first.
-    if !stateMachine.isComplete, !isInterrupted, stateMachine.workers.isEmpty, !launchers.contains(where: \.isRunning) {
+    if lacksResults, !isInterrupted, stateMachine.workers.isEmpty, !launchers.contains(where: \.isRunning) {
       // The study fails only if no launcher can start workers any more.
       let failures = monitors.map(\.failure)
       if !failures.contains(nil), let failure = failures.first ?? nil { throw HeatsweepError(failure) }

@@ -46,6 +46,9 @@ package final class Coordinator {
   package internal(set) var status: StudyStatus
   var isInterrupted = false
 
+  /// Whether any trial or task has needed a worker. Until then, launchers start none.
+  var needsWorkers = false
+
   /// Whether `pendingActions` are held back because the disk is full.
   var isWaitingForSpace = false
 
@@ -115,7 +118,7 @@ package final class Coordinator {
       command: options.workerCommand, count: options.localWorkers, reservation: options.reservation)
     localLauncher = try LocalLauncher(
       workers, fallback: options.fallbackWorkers, keyFile: workerKeyFile,
-      maxCount: upcomingCount + stateMachine.trials.count { !$0.state.isFinal },
+      maxCount: upcomingCount + stateMachine.trials.count { !$0.state.isFinal || options.followUp != nil },
       logs: OutputEntry.logs.url(in: directory))
     self.launchers = [localLauncher] + launchers
     for launcher in self.launchers {
@@ -177,6 +180,7 @@ package final class Coordinator {
       configuration.usedTime = used ?? UsedTime()
     }
     configuration.dismissesIdleWorkers = options.dismissesIdleWorkers
+    configuration.expectsTasks = options.followUp != nil
     configuration.order = options.order
     configuration.formerOwners = try store.owners()
     // The workers of one machine share their files without the coordinator.
@@ -194,6 +198,7 @@ package final class Coordinator {
         launcher.kill()
       }
       files.finish(isComplete: isComplete)
+      finishFollowUp(isComplete: isComplete)
     }
     do {
       try begin()
@@ -212,10 +217,11 @@ package final class Coordinator {
     }
     // The file is written at once, since workers that start now would wait for a coordinator otherwise.
     if isComplete, options.endpoint != nil { try EndpointFile(directory: directory).write(.complete) }
+    if !isComplete { status.state = .stopped }
     try publishEnd()
     guard isComplete else { return nil }
     files.remove(try store.removeSharedFiles())
-    return stateMachine.trials.map(\.stored)
+    return stateMachine.trials.prefix(stateMachine.firstTaskNumber ?? .max).map(\.stored)
   }
 
   /// Does the work that follows the last trial, such as the report. The study is running until it is done, and has
@@ -288,6 +294,7 @@ package final class Coordinator {
     try addFollowingTrials()
     // The last running trial has finished after a request to stop.
     if stateMachine.drainReason != nil, !stateMachine.isComplete { isInterrupted = true }
+    advanceFollowUp()
     try applyActions()
     try refreshDisplays()
   }
@@ -331,7 +338,11 @@ package final class Coordinator {
   private func addFollowingTrials() throws {
     while !endedTrials.isEmpty {
       for trial in exchange(&endedTrials, with: []) {
-        if let addition = try options.workload.didEnd(trial) { step(.add(addition)) }
+        if stateMachine.isTask(trial.number) {
+          options.followUp?.didEnd(trial)
+        } else if let addition = try options.workload.didEnd(trial) {
+          step(.add(addition))
+        }
       }
     }
   }

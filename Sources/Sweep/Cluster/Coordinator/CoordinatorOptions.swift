@@ -25,6 +25,7 @@ package struct CoordinatorOptions: Sendable {
   package var build: String
 
   package var workload: any Workload = OpaqueWorkload()
+  package var followUp: FollowUp?
   package var deviceMatching = DeviceMatching()
   package var timing = Timing()
   package var timeLimits = TimeLimits()

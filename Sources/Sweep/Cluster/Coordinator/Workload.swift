@@ -3,7 +3,8 @@ import Foundation
 
 /// What a coordinator needs to know about its trials, which are otherwise opaque data to it.
 ///
-/// The methods are called on several threads. By default, trials need no data, and every result is valid.
+/// The methods are called on several threads. By default, trials need no data, and every result is valid. The
+/// numbers after the last trial belong to the tasks of a `FollowUp`.
 package protocol Workload: Sendable {
   /// Returns data that workers on other machines request by name (see `RemoteData`), or `nil` if the name is unknown.
   /// Called once per known name. Errors stop the coordinator.

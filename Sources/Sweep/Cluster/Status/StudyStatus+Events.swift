@@ -173,6 +173,9 @@ extension StudyStatus {
   private mutating func updateTrial(
     of attempt: Event.Attempt, to state: TrialState, _ change: (inout StoredTrial) -> Void = { _ in }
   ) {
+    for index in workers.indices where state != .leased {
+      workers[index].end(attempt)
+    }
     let number = attempt.trialNumber
     guard storedTrials.indices.contains(number) else { return }
     adjustCounts(of: storedTrials[number], by: -1)
@@ -181,10 +184,6 @@ extension StudyStatus {
     change(&storedTrials[number])
     adjustCounts(of: storedTrials[number], by: 1)
     if storedTrials[number].failureReason != nil { listFailures() }
-    guard state != .leased else { return }
-    for index in workers.indices {
-      workers[index].end(attempt)
-    }
   }
 
   private mutating func adjustCounts(of trial: StoredTrial, by change: Int) {

@@ -5,13 +5,14 @@ import Foundation
 import SQLite
 
 /// The files of an output directory that move to a Kubernetes persistent volume and back: all that a coordinator
-/// writes, except for what can be computed again.
+/// reads or writes, except for what can be computed again.
 package struct StudyTransfer {
   /// The name under which the study's database is sent. It is renamed once all files that it refers to have arrived.
   private static let receivedDatabaseName = OutputEntry.receivedStore.rawValue
 
   /// The other files and folders to copy.
-  private static let copiedPaths = ["models", "logs", "tensorboard", failurePath]
+  private static let copiedPaths =
+    [OutputEntry.models, .logs, .tensorboard, .datasets, .concepts, .laterEdits].map(\.rawValue) + [failurePath]
 
   /// The file that records why the Jobs have failed.
   private static let failurePath = "\(BatchSystem.kubernetes.folderName)/failure"
