@@ -84,7 +84,10 @@ import TrialResults
 
     var study = PatientStudy(.init(skills: [3, 2.2], trials: 3, hasMasks: false))
     for index in 0..<3 {
-      study.records[index].result?.test?.decide((0..<300).map(color))
+      let logits = study.records[index].result?.test?.logits?.values ?? []
+      let raised = logits.indices.map { logits[$0] + ($0 % 2 == color(ofPatient: $0 / 2) ? 1 : 0) }
+      study.records[index].result?.test?.logits = ClassLogits(raised, classCount: 2)
+      study.records[index].result?.test?.predictedClasses = (0..<300).map(color)
     }
     study.addColumn("color", kind: kind, isGroup: isGroup, value: color)
     let report = study.report()
@@ -128,6 +131,7 @@ import TrialResults
     let report = PatientStudy(.init(skills: [5], markEffects: [-3])).report()
     let test = try #require(report.experiment.reliances["arm0"]?.first?.real)
     #expect(test.p < 0.05 && test.fraction.interval?.upper ?? 0 < 0 && report.followed.isEmpty)
+    #expect(report.warnings.contains { $0.text.contains("depend on “Marks”, against its association") })
   }
 
   @Test func `images without a group are not the worst group`() throws {
@@ -192,7 +196,9 @@ import TrialResults
 
   @Test func `adjusted arm that makes the groups worse is not chosen`() {
     let report = PatientStudy(.init(skills: [3, 0], markEffects: [1.5, 0], hasAdjustedArm: true)).report()
-    #expect(report.followed == ["arm0: Marks"] && report.choice?.arm == "arm0")
+    #expect(
+      report.followed == ["arm0: Marks"] && report.choice?.arm == "arm0",
+      "\(report.experiment.reliances["arm0"]?.map(\.real) ?? [])")
   }
 
   /// Returns a study of birds: its classes and values are numbers, and its images have no patients.

@@ -10,14 +10,14 @@ import Testing
   /// The claims of a report.
   private struct Claims {
     let betterArms: [String]
-    let followedValues: [String]
+    let followedCues: [String]
     let reliesOnBackground: Bool
     let choice: ModelChoice?
 
     init(of study: RandomStudy) {
       let report = study.report
       betterArms = report.differences.filter { $0.verdict == .better }.map(\.arm)
-      followedValues = report.experiment.followedCues.map(\.name)
+      followedCues = report.experiment.followedCues.map(\.name).uniqued()
       reliesOnBackground = report.shortcuts.contains { $0.metric == .swapAccuracy }
       choice = report.choice
       if study.study.seed <= 50 { report.checkFirstScreen() }
@@ -51,7 +51,7 @@ import Testing
     let all = try outcomes(of: .nothing, count: isThorough ? 2_000 : 500)
     let compared = all.filter { [.namedArms, .list].contains($0.study.variation) }
     let better = rate(among: compared) { !$0.claims.betterArms.isEmpty || $0.claims.replacesDefault }
-    let followed = rate(among: all) { !$0.claims.followedValues.isEmpty }
+    let followed = rate(among: all) { !$0.claims.followedCues.isEmpty }
     print("an arm is better or replaces the default: \(better); models rely on the column: \(followed)")
     #expect(better <= 0.07)
     #expect(followed <= 0.07)
@@ -89,8 +89,7 @@ import Testing
         let highest = study.records.filter(\.isIncluded).map(\.trial.arm.learningRate).max() ?? 0
         return claims.bestRate ?? 0 > highest / 5
       case .column, .nothing:
-        // Of two values, one stands for both.
-        return claims.followedValues.contains { $0 == RandomStudy.visibleValue || study.valueCount == 2 }
+        return claims.followedCues == ["scanner"]
       }
     }
     print("\(effect): found in \(found)")

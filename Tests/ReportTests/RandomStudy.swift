@@ -41,7 +41,7 @@ struct RandomStudy {
   static let rates = [1e-4, 1e-3, 1e-2]
 
   /// The value of the column that has the effect. Another one says more about the class.
-  static let visibleValue = "B"
+  private static let visibleValue = "B"
 
   let variation: Variation
 
@@ -65,7 +65,7 @@ struct RandomStudy {
   private let lossRate: Double
 
   /// The change of the scores of images with the `visibleValue`.
-  private let shift: Double
+  private var shift: Double
 
   private static let classes = ["benign", "malignant"]
   private static let patientCount = 120
@@ -88,15 +88,12 @@ struct RandomStudy {
     hasSites = foldCount != nil && random.uniform() < 0.5
     hasFragileRate = effect == .nothing && hasSites && random.uniform() < 0.3
     lossRate = random.element(of: [0, 0, 0.1])
-    shift = effect == .column ? random.element(of: [-4, 4]) : 0
+    shift = effect == .column ? 4 : 0
     self.random = random
     addPatients()
     addExperiment(seed: seed)
     try addRecords()
   }
-
-  /// The number of values of the column.
-  var valueCount: Int { dataset.screening.columns[0].values.count }
 
   var report: StudyReport {
     StudyReport(
@@ -130,6 +127,9 @@ struct RandomStudy {
         column(of: patients), classes: patients.map { isReversed ? 1 - $0.classIndex : $0.classIndex }, classCount: 2,
         patients: Array(patients.indices), isAssociated: true)
     ]
+    // Models learn the class that the value goes with in their training images.
+    let counts = dataset.screening.columns[0].imageCounts[1]
+    if counts[0] > counts[1] { shift = -shift }
   }
 
   private mutating func addExperiment(seed: UInt64) {

@@ -34,7 +34,7 @@ import TrialResults
 
   @Test func `better arm is not advised if it relies on a shortcut that may explain its lead`() {
     let report = PatientStudy(.init(skills: [0.5, 2], foldCount: 5, hasMasks: false, markEffects: [0, 4])).report()
-    #expect(report.verdicts == [.better] && report.choice?.arm == "arm1" && report.shortcuts.map(\.arms) == [["arm1"]])
+    #expect(report.verdicts == [.better] && report.choice?.arm == "arm1" && report.followed == ["arm1: Marks"])
     #expect(report.advisedArms.isEmpty)
   }
 

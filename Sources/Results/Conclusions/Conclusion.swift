@@ -86,7 +86,7 @@ extension TaskAnalysis {
       case .shortcut(let shortcut): shortcut.arms.contains(arm) && shortcut.metric != comparison.metric
       case .follows(let following):
         following.arm == arm && comparison.metric != Metric(.worstGroupAccuracy)
-          && following.cues.contains { $0.test.isFollowed && ($0.kind == .column || $0.isNamed) }
+          && following.cues.contains { $0.test.isFollowed && ($0.action == nil || $0.isNamed) }
       case .generalizationGap, .comparison, .result: false
       case .incomplete, .noModels, .chance, .confounded: true
       }

@@ -73,7 +73,9 @@ extension ExperimentAnalysis {
     let isIgnoring = chosenArm.settings.ignored != nil
     let chosen = Following(own, named: named, isIgnoring: isIgnoring, arm: chosenArm.name, in: name)
     let overcome = reliances[mainReference.name, default: []].filter { reliance in
-      reliance.isFollowed && (reliance.cue.kind == .column || named?.contains(reliance.cue.name) == true)
+      reliance.isFollowed
+        && (reliance.cue.change == nil || reliance.cue.name == screening.group
+          || named?.contains(reliance.cue.name) == true)
         && !own.contains { $0.isFollowed && $0.cue.id == reliance.cue.id }
     }
     let reference = Following(overcome, named: named, arm: mainReference.name, in: name)

@@ -28,19 +28,22 @@ package struct Slope: Sendable {
     }
     let squares = rows.reduce(0) { $0 + $1.x * $1.x }
     let slope = rows.reduce(0) { $0 + $1.x * $1.y } / squares
-    var byCluster: [Int: (leverage: Double, influence: Double)] = [:]
+    var byCluster: [Int: (x: Double, leverage: Double, influence: Double)] = [:]
     var residuals = 0.0
     for row in rows {
       let residual = row.y - slope * row.x
-      byCluster[row.cluster, default: (0, 0)].leverage += row.x * row.x / squares
-      byCluster[row.cluster, default: (0, 0)].influence += row.x * residual * row.inflation / squares
+      byCluster[row.cluster, default: (0, 0, 0)].x += row.x
+      byCluster[row.cluster, default: (0, 0, 0)].leverage += row.x * row.x / squares
+      byCluster[row.cluster, default: (0, 0, 0)].influence += row.x * residual * row.inflation / squares
       residuals += residual * residual
     }
     let sums = byCluster.valuesInKeyOrder
-    let count = 1 / sums.reduce(0) { $0 + $1.leverage * $1.leverage }
+    // The observations of a large cluster may all err alike, so that it dominates the variance.
+    let weights = sums.map { max($0.leverage, $0.x * $0.x / squares) }
+    let count = pow(weights.reduce(0, +), 2) / weights.reduce(0) { $0 + $1 * $1 }
     let residualCount = rows.count - groups.count - 1
     guard slope.isFinite, count >= Self.minClusterCount, residualCount > 0 else { return nil }
-    let robust = sums.reduce(0) { $0 + $1.influence * $1.influence / (1 - $1.leverage) }
+    let robust = sums.reduce(0) { $0 + $1.influence * $1.influence / max(1 - $1.leverage, .ulpOfOne) }
     value = slope
     standardError = max(robust, residuals / Double(residualCount) / squares, pow(slope / count, 2)).squareRoot()
     degreesOfFreedom = min(Int(count.rounded()) - 1, residualCount, maxDegreesOfFreedom)
@@ -58,6 +61,9 @@ package struct Slope: Sendable {
 
   /// The two-sided p-value.
   package var p: Double { max(1 - studentTCentralProbability(abs(t), degreesOfFreedom: degreesOfFreedom), 0) }
+
+  /// The lower end of the 95 % interval.
+  package var lowerBound: Double { value - halfWidth }
 
   private var halfWidth: Double {
     standardError * studentTQuantile(upperTail: significanceLevel / 2, degreesOfFreedom: degreesOfFreedom)

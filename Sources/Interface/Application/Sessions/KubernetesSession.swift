@@ -109,7 +109,7 @@ final class KubernetesSession {
       // Only now that the edited study is stored is it known whether the edit has added any trial.
       guard try !StudyDirectory.status(of: directory).isComplete else { return nil }
       // The workers paste the concepts, and the coordinator's pod is too small to find them.
-      session.findConcepts(heedStop: signals.check)
+      session.findCues(heedStop: signals.check)
       try signals.check()
       return request
     }

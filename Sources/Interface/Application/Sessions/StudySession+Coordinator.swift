@@ -12,26 +12,27 @@ extension StudySession {
   /// - Throws: after SIGTERM, the `ExitRequest` whose code makes Kubernetes restart the pod.
   package func runInPod() throws {
     let noWorkers = try LocalWorkers(count: 0, on: .cpu, launch: launch)
-    let coordinator = try makeCoordinator(with: noWorkers, observers: [makeDisplay()], findsConcepts: false)
+    let coordinator = try makeCoordinator(with: noWorkers, observers: [makeDisplay()], findsCues: false)
     let wasStopped = try coordinator.run() == nil
     if wasStopped, coordinator.keepsExternalWorkers { throw ExitRequest(EX_TEMPFAIL) }
   }
 
-  /// Finds the concepts that the directory lacks. Errors are left to `writeReport`, which tries again.
-  func findConcepts(heedStop: () throws -> Void) {
+  /// Finds the cues that the directory lacks. Errors are left to `writeReport`, which tries again.
+  func findCues(heedStop: () throws -> Void) {
+    try? studyRun.study.findProperties(in: directory, datasets: studyRun.datasets, heedStop: heedStop)
     let features = launch.options.cache.makeFeatureCache { Logger.console.warning("\($0)") }
-    _ = try? studyRun.study.findConcepts(
+    try? studyRun.study.findConcepts(
       in: directory, datasets: studyRun.datasets, features: features,
       device: DeviceRequest(for: studyRun.study, launch: launch), heedStop: heedStop)
   }
 
   /// Returns the work that `writeReport` would otherwise do alone, one model after another.
-  private func makeFollowUp(findsConcepts: Bool) -> FollowUp {
+  private func makeFollowUp(findsCues: Bool) -> FollowUp {
     FollowUp { workers in
       var results = try StudyDirectory(directory)
       guard results.hasFinalModels else { return }
-      if findsConcepts, results.study.experiments.contains(where: \.findsConcepts) {
-        findConcepts(heedStop: workers.heedStop)
+      if findsCues, results.study.experiments.contains(where: \.findsConcepts) {
+        findCues(heedStop: workers.heedStop)
         try workers.heedStop()
         results = try StudyDirectory(directory)
       }
@@ -39,10 +40,10 @@ extension StudySession {
     }
   }
 
-  /// - Parameter findsConcepts: whether this machine can search for concepts.
+  /// - Parameter findsCues: whether this machine can search for cues.
   func makeCoordinator(
     with workers: LocalWorkers, sshLauncher: SSHLauncher? = nil, observers: [any StudyObserver],
-    findsConcepts: Bool = true
+    findsCues: Bool = true
   ) throws -> Coordinator {
     let slurmJobs = settings.backend == .slurm ? SlurmJobs(directory: directory) : nil
     var options = CoordinatorOptions(
@@ -58,7 +59,7 @@ extension StudySession {
     if studyRun.study.experiments.contains(where: \.findsConcepts) { options.timing.dismissalDelay = .seconds(120) }
     // The coordinator itself can use all cores of its machine, but only one GPU.
     if settings.backend != .local || workers.gpuCount > 1 {
-      options.followUp = makeFollowUp(findsConcepts: findsConcepts)
+      options.followUp = makeFollowUp(findsCues: findsCues)
     }
     let sharesFeatures = !settings.contains(.noSharedFeatures)
     studyRun.configure(&options, maxSharedBytes: sharesFeatures ? launch.options.cache.maxFeatureBytes : nil)

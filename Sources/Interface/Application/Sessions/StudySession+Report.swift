@@ -35,20 +35,20 @@ extension StudySession {
 extension StudyDirectory {
   var hasFinalModels: Bool { records.contains(where: \.isIncluded) && !records.contains { $0.state == .pending } }
 
-  /// Computes what the finding needs besides the trials: the concepts, the later edits and the pending external tests.
+  /// Computes what the finding needs besides the trials: the cues, the later edits and the pending external tests.
   /// Returns the directory with these.
   /// - Parameter makeEvaluator: called for each test set; returns `nil` to test in this process.
   func finished(
     datasets: DatasetStore, cache: CacheSettings, device: DeviceRequest,
     makeEvaluator: () -> DistributedEvaluator? = { nil }, heedStop: () throws -> Void = {}
   ) throws -> StudyDirectory {
-    let results = try testingConcepts(datasets: datasets, cache: cache, device: device, heedStop: heedStop)
+    let results = try testingCues(datasets: datasets, cache: cache, device: device, heedStop: heedStop)
     try runPendingExternalTests(datasets: datasets, device: device, makeEvaluator: makeEvaluator, heedStop: heedStop)
     return results
   }
 
-  /// Finds the concepts, and runs the edits that the models lack. Errors are only warnings, since the next run goes on.
-  private func testingConcepts(
+  /// Finds the cues, and runs the edits that the models lack. Errors are only warnings, since the next run goes on.
+  private func testingCues(
     datasets: DatasetStore, cache: CacheSettings, device: DeviceRequest, heedStop: () throws -> Void
   ) throws -> StudyDirectory {
     guard hasFinalModels else { return self }

@@ -16,7 +16,7 @@ struct CueTester {
   /// edited images, which need a gap of the same kind.
   private let unedited: [Bool: Responses]
 
-  /// The responses to the validation images; `nil` if the gap is that of the test images.
+  /// The responses to the validation images; `nil` in a cross-validation.
   private let validation: Responses?
 
   init(_ cues: [Cue], folds: [[ModelTest]], validationAccuracy: Estimate?, labelCount: Int) {
@@ -34,31 +34,38 @@ struct CueTester {
     validation = validated.isEmpty ? nil : Responses([validated], usesLogits: true)
   }
 
+  /// Returns the gap of the test images or of the validation images, whichever is more surely large. A shortcut can
+  /// mislead in all of the former, and the latter can be few.
   private func gap(of classes: [Int], usesLogits: Bool) -> Slope? {
-    guard let accuracy = validationAccuracy else { return unedited[usesLogits]?.gap(of: classes) }
-    guard !usesLogits else { return validation?.gap(of: classes) }
     // If errors are spread evenly, the gap of the decisions follows from the accuracy.
     let count = Double(classCount)
     let factor = count / (count - 1) * (1 / Double(classes.count) + 1 / (count - Double(classes.count)))
-    return accuracy.interval.map {
-      Slope(factor * (accuracy.value - 1 / count), halfWidth: factor * (accuracy.value - $0.lower))
+    let ofDecisions = validationAccuracy.flatMap { accuracy in
+      accuracy.interval.map {
+        Slope(factor * (accuracy.value - 1 / count), halfWidth: factor * (accuracy.value - $0.lower))
+      }
     }
+    let gaps = [unedited[usesLogits]?.gap(of: classes), usesLogits ? validation?.gap(of: classes) : ofDecisions]
+    return gaps.compactMap(\.self).max { $0.lowerBound < $1.lowerBound }
   }
 
-  /// Returns the test for the classes that the cue moves the logits to most clearly.
+  /// Returns the largest of some tests that shows reliance, or else the clearest one.
   private func test(
     _ evidence: Reliance.Test.Evidence, _ sides: [(classes: [Int], scale: Double, slope: Slope?)], usesLogits: Bool,
     accuracies: (_ side: Int) -> (Double?, Double?)
   ) -> Reliance.Test? {
-    let ranks = sides.map { $0.slope?.t ?? -.infinity }
-    guard let best = ranks.indices.max(by: { ranks[$0] < ranks[$1] }), let slope = sides[best].slope,
-      let gap = gap(of: sides[best].classes, usesLogits: usesLogits),
-      let fraction = slope.times(sides[best].scale, over: gap)
-    else { return nil }
-    let (before, after) = accuracies(best)
-    return Reliance.Test(
-      evidence: evidence, fraction: fraction, p: min(slope.p * Double(testCount * sides.count), 1),
-      accuracy: Drop(from: before.map { Estimate(value: $0) }, to: after.map { Estimate(value: $0) }))
+    let clearest = sides.indices.sorted { sides[$0].slope?.t ?? -.infinity > sides[$1].slope?.t ?? -.infinity }.prefix(
+      4)
+    let tests = clearest.compactMap { index -> Reliance.Test? in
+      guard let slope = sides[index].slope, let gap = gap(of: sides[index].classes, usesLogits: usesLogits),
+        let fraction = slope.times(sides[index].scale, over: gap)
+      else { return nil }
+      let (before, after) = accuracies(index)
+      return Reliance.Test(
+        evidence: evidence, fraction: fraction, p: min(slope.p * Double(testCount * sides.count), 1),
+        accuracy: Drop(from: before.map { Estimate(value: $0) }, to: after.map { Estimate(value: $0) }))
+    }
+    return tests.filter(\.isFollowed).max { $0.fraction.value < $1.fraction.value } ?? tests.first
   }
 
   func real(_ cue: Cue) -> Reliance.Test? {

@@ -180,6 +180,13 @@ struct ExperimentWarnings {
         """
       )
     }
+    for reliance in experiment.reliances[chosenArm.name] ?? [] where reliance.cue.kind == .column {
+      guard let test = reliance.real, test.p < significanceLevel, test.fraction.value <= -Reliance.minFraction else {
+        continue
+      }
+      let subject = "The predictions of \(chosenArm.quotedName) depend on \(reliance.cue.name.inQuotes)"
+      texts.append("\(subject), against its association with the class.")
+    }
     let uncontradicted = experiment.columns.map(\.column).filter {
       $0.kind != .property && $0.isNamed && !$0.isContradicted
     }

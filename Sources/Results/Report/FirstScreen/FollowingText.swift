@@ -19,7 +19,7 @@ extension Following {
       let basis =
         item.test.evidence == .edit
         ? "an edit" : item.isShownByEdit ? "an association, and an edit confirms it" : "only an association"
-      let own = item.kind == .column ? example(item.cue) : nil
+      let own = item.action == nil ? example(item.cue) : nil
       return "\((own ?? item.figure).capitalizedStart) (\(basis)\(item.test.isFollowed ? "" : "; uncertain"))."
     }
     let rest = otherCount > 0 ? ["The report has \(otherCount.counted("smaller cue"))."] : []

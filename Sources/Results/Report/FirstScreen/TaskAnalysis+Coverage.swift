@@ -14,8 +14,7 @@ extension TaskAnalysis {
     }
     let gap = "Without all tests, shortcuts in the images may go unnoticed."
     guard Set(conclusion.missingTests).isDisjoint(with: [.concepts, .editedImages]) else { return gap }
-    guard !experiment.settings.findsConcepts || experiment.reliances.values.joined().allSatisfy({ $0.deciding == nil })
-    else {
+    guard experiment.concepts == nil else {
       return experiments.flatMap(\.followedCues).isEmpty
         ? "No cue is shown to mislead the model, which rules none out." : nil
     }
@@ -32,6 +31,6 @@ extension TaskAnalysis {
         source.region == .attention
           ? "`region: attention` needs a pretrained transformer" : "the swap test has no result"
       }
-    return "No test for shortcuts in the images could run, since no cue in them was tested, and \(reason)."
+    return "No test for shortcuts in the images could run, since no concepts were looked for, and \(reason)."
   }
 }

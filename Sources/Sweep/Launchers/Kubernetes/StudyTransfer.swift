@@ -12,7 +12,9 @@ package struct StudyTransfer {
 
   /// The other files and folders to copy.
   private static let copiedPaths =
-    [OutputEntry.models, .logs, .tensorboard, .datasets, .concepts, .laterEdits].map(\.rawValue) + [failurePath]
+    [OutputEntry.models, .logs, .tensorboard, .datasets, .concepts, .properties, .laterEdits].map(\.rawValue) + [
+      failurePath
+    ]
 
   /// The file that records why the Jobs have failed.
   private static let failurePath = "\(BatchSystem.kubernetes.folderName)/failure"

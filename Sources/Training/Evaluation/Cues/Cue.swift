@@ -18,7 +18,7 @@ package struct Cue: Sendable {
     package let midpoint: Double
 
     /// The value of each test image, by fold; NaN if it is unknown.
-    package let values: [[Double]]
+    package var values: [[Double]] = []
 
     /// The text of a column that each value stands for.
     package var texts: [Double: String] = [:]
@@ -45,7 +45,7 @@ package struct Cue: Sendable {
 
   package let kind: Kind
 
-  /// One, or several if the values can tell several classes from the rest.
+  /// A column has several, since each value may point to other classes.
   package var measures: [Measure] = []
 
   package var change: Change?

@@ -46,27 +46,38 @@ package struct FoundCues: Sendable, Equatable {
 }
 
 extension ScreenedColumn {
-  /// The number of classes that a column is tested for.
-  private static let maxMeasureCount = 8
+  /// The number of measures of a column.
+  private static let maxMeasureCount = 12
 
-  /// Returns, for the classes that the column tells best, their frequency among the training images with each value.
+  /// Returns the measures in which the classes differ most: for each class, its frequency among the training images
+  /// with the same value, and for each of many values, whether an image has it. A model may see only one of these.
   /// - Parameter indices: the index of the value of each test image, by fold.
   fileprivate func measures(of indices: [[Int]]) -> [Cue.Measure] {
     let sizes = imageCounts.map { Double($0.reduce(0, +)) }
-    let classCount = imageCounts.first?.count ?? 0
-    let all = (0..<classCount).dropFirst(classCount == 2 ? 1 : 0).compactMap { own -> Cue.Measure? in
-      let counts = imageCounts.map { Double($0[own]) }
-      let frequencies: [Double] = zip(counts, sizes).map { $0 / $1 }
-      let means = [counts, zip(sizes, counts).map { $0 - $1 }].map { (weights: [Double]) -> Double in
-        let terms: [Double] = zip(weights, frequencies).map { $0 > 0 ? $0 * $1 : 0 }
+    let classes = imageCounts.first?.indices ?? 0..<0
+    let totals = classes.map { own in Double(imageCounts.reduce(0) { $0 + $1[own] }) }
+    let total = sizes.reduce(0, +)
+    let ofClasses = classes.dropFirst(classes.count == 2 ? 1 : 0).map { own in
+      (side: [own], codes: zip(imageCounts, sizes).map { (counts: [Int], size: Double) in Double(counts[own]) / size })
+    }
+    let ofValues = values.indices.prefix(values.count > 2 ? .max : 0).map { value in
+      let side = classes.filter { Double(imageCounts[value][$0]) * total > sizes[value] * totals[$0] }
+      return (side: side, codes: values.indices.map { $0 == value ? 1.0 : 0 })
+    }
+    let all = (ofClasses + ofValues).compactMap { side, codes -> (Cue.Measure, [Double])? in
+      let own = imageCounts.map { counts in Double(side.reduce(0) { $0 + counts[$1] }) }
+      let means = [own, zip(sizes, own).map { $0 - $1 }, sizes].map { (weights: [Double]) -> Double in
+        let terms: [Double] = zip(weights, codes).map { $0 > 0 ? $0 * $1 : 0 }
         return terms.reduce(0, +) / weights.reduce(0, +)
       }
-      guard means[0] > means[1] else { return nil }
-      return Cue.Measure(
-        classes: [own], difference: means[0] - means[1], midpoint: counts.reduce(0, +) / sizes.reduce(0, +),
-        values: indices.map { $0.map { frequencies[$0] } },
-        texts: Dictionary(zip(frequencies, values).filter { !$0.0.isNaN }) { "\($0), \($1)" })
+      return means[0] > means[1]
+        ? (Cue.Measure(classes: side, difference: means[0] - means[1], midpoint: means[2]), codes) : nil
     }
-    return Array(all.sorted { $0.difference > $1.difference }.prefix(Self.maxMeasureCount))
+    return all.sorted { $0.0.difference > $1.0.difference }.prefix(Self.maxMeasureCount).map { plain, codes in
+      var measure = plain
+      measure.values = indices.map { $0.map { codes[$0] } }
+      measure.texts = Dictionary(zip(codes, values).filter { !$0.0.isNaN }) { "\($0), \($1)" }
+      return measure
+    }
   }
 }

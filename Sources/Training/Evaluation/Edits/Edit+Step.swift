@@ -33,6 +33,10 @@ extension Edit {
     package var property: PropertyEdit?
 
     package func run(_ shared: EditContext) throws -> EditResult {
+      guard concepts?.isValid != false, property?.isValid(classCount: shared.images.format.classes.count) != false
+      else {
+        return EditResult()
+      }
       var context = shared
       context.step = self
       return try Edit.named(edit)?.run(context) ?? EditResult()

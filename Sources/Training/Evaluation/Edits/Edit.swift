@@ -80,10 +80,15 @@ package struct EditContext {
 }
 
 /// What a model did with the images of an `Edit`.
-package struct EditResult {
+package struct EditResult: Codable {
   package var versions: [String: EditedPredictions] = [:]
   package var obstacle: Edit.Obstacle?
   package var examples: [SwapExample] = []
+
+  /// Workers send the examples in the compressed form of `TrialExamples`.
+  private enum CodingKeys: CodingKey {
+    case versions, obstacle
+  }
 }
 
 /// A model's decisions on one version of some test images.
