@@ -3,7 +3,7 @@ import Testing
 
 @Suite struct ConceptTests {
   /// Concepts 1 and 2 point to the second class, and concept 3 to the first.
-  private let all = [[1], [1], [0]].enumerated().map { Concept(number: $0 + 1, classes: $1, isAssociated: true) }
+  private let all = [[1], [1], [0]].enumerated().map { Concept(number: $0 + 1, classes: $1) }
 
   private func images(classes: [Int], side: Int = 1) -> ImageDataset {
     let zeros = [UInt8](repeating: 0, count: classes.count * side * side)

@@ -197,8 +197,7 @@ import TrialResults
   @Test func `adjusted arm that makes the groups worse is not chosen`() {
     let report = PatientStudy(.init(skills: [3, 0], markEffects: [1.5, 0], hasAdjustedArm: true)).report()
     #expect(
-      report.followed == ["arm0: Marks"] && report.choice?.arm == "arm0",
-      "\(report.experiment.reliances["arm0"]?.map(\.real) ?? [])")
+      report.followed == ["arm0: Marks"] && report.choice?.arm == "arm0")
   }
 
   /// Returns a study of birds: its classes and values are numbers, and its images have no patients.

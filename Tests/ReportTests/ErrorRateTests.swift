@@ -1,4 +1,3 @@
-import Attribution
 import Conclusions
 import Evaluation
 import Foundation
@@ -6,7 +5,6 @@ import Mitigations
 import Randomness
 import Report
 import Statistics
-import Studies
 import StudyTestKit
 import TestKit
 import Testing
@@ -93,34 +91,25 @@ import Testing
     #expect(study.report.finding.hasPrefix("“arm0” follows concept 1"), "\(study.report.finding)")
   }
 
-  /// Returns whether the accuracy falls by over 10 points where the first concept misleads, significantly among nine
-  /// tests, on real images or, if these are too few, on edited ones. That was the rule of version 5.0.
-  private func followsByAccuracy(_ arm: ArmAnalysis) -> Bool {
-    let real = [Quantity.agreeing, .misleading].map { arm.scores(of: Metric($0)).mean(testCount: 9) }
-    let drop =
-      Drop(from: real[0], to: real[1])
-      ?? Drop(pairing: arm.scores(of: Metric(.pasteControl)), with: arm.scores(of: Metric(.pasted)), testCount: 9)
-    return drop?.size ?? 0 > Drop.tolerance && drop?.interval?.lower ?? 0 > 0
-  }
-
-  @Test(arguments: [1.0, 2, 4]) func `concept that a model uses is found more often than by its accuracy`(
-    effect: Double
-  ) {
-    let count = isThorough ? 300 : 30
+  /// Version 5.0 asked for a drop of the accuracy, on real or else on edited images. Its power is that of its rule on
+  /// the first 300 of these studies.
+  @Test(arguments: [(1.0, 89), (2, 182), (4, 151)])
+  func `concept that a model uses is found more often than by version 5`(effect: Double, earlierCount: Int) {
+    let count = isThorough ? 300 : 60
     func isSuitable(_ design: NullDesign) -> Bool {
       guard design.classCount == 2, design.labelCount == 1, design.armCount > 1 else { return false }
       return design.balancedCount >= 40 && !design.hasTiles
     }
     let designs = (0...).lazy.map(NullDesign.init).filter(isSuitable)
-    let found = zip(0..<count, designs).map { seed, design in
+    let found = zip(0..<count, designs).count { seed, design in
       let experiment = NullStudy(design, seed: seed, conceptEffect: effect, ignored: Ignored(["1"])).report.experiment
       let reference = experiment.mainReference
       let isFollowed = experiment.reliances[reference.name]?.contains { $0.cue.name == "concept_1" && $0.isFollowed }
-      return (own: isFollowed == true, earlier: followsByAccuracy(reference))
+      return isFollowed == true
     }
-    let (own, earlier) = (found.count(where: \.own), found.count(where: \.earlier))
-    print("power at the effect \(effect): \(own) of \(count), and \(earlier) by the rule of 5.0")
-    #expect(own > earlier || own >= count * 9 / 10)
+    print("power at the effect \(effect): \(100 * found / count) %, and \(earlierCount / 3) % in version 5.0")
+    // The smaller sample may be below by a standard error.
+    #expect(found * 300 > (earlierCount - (isThorough ? 0 : 19)) * count)
   }
 
   @Test func `large cue that is not significant is named as uncertain, and no finding rests on it`() {

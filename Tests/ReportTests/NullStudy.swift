@@ -190,7 +190,7 @@ struct NullStudy {
     ).numbered(from: 0)
     all.setPatients(images.map(\.patient), names: nil)
     let found = Concepts(
-      Concept.numbers.map { Concept(number: $0, classes: [1], isAssociated: true) }, rows: 1,
+      Concept.numbers.map { Concept(number: $0, classes: [1]) }, rows: 1,
       columns: 1,
       positions: all.positions, cells: images.map { [concepts(in: $0)] })
     let frequencies = (0..<design.classCount).map { $0 == 1 ? 0.75 : 0.25 }

@@ -92,13 +92,15 @@ import Testing
     }
 
     /// Returns whether models are said to follow a column, if its value 1 raises their alarms by `effect`.
-    mutating func areFollowing(_ column: [Int], effect: Double, testCount: Int) -> Bool {
+    mutating func areFollowing(_ column: [Int], effect: Double, testCount: Int, usesLogits: Bool = true) -> Bool {
       let numbers = uniforms(correlation: design.correlations.errors)
       let alarms = classes.indices.map { image -> Double in
-        numbers[image] < design.alarmRates[classes[image]] + effect * Double(column[image]) ? 1 : 0
+        let rate = design.alarmRates[classes[image]] + effect * Double(column[image])
+        let logit = NormalDistribution.quantile(rate) - NormalDistribution.quantile(numbers[image])
+        return usesLogits ? logit : logit > 0 ? 1 : 0
       }
       let slope = Slope(x: column.map(Double.init), y: alarms, strata: classes, clusters: patients)
-      return Double(testCount) * (slope?.p ?? 1) < significanceLevel
+      return Double(testCount) * (slope?.p ?? 1) < significanceLevel && slope?.value ?? 0 > 0
     }
   }
 
@@ -141,10 +143,11 @@ import Testing
   }
 
   /// The rate is that of a report with a single test, and counts the studies that do not name the column too.
-  @Test(arguments: designs) func `at most 5 percent say that models follow an invisible column`(design: Design) {
+  @Test(arguments: designs, [true, false])
+  func `at most 5 percent say that models follow an invisible column`(design: Design, usesLogits: Bool) {
     let followed = rate(in: design) { study in
       let column = study.associatedColumn()
-      return study.areFollowing(column, effect: 0, testCount: 1)
+      return study.areFollowing(column, effect: 0, testCount: 1, usesLogits: usesLogits)
     }
     #expect(followed <= 0.05)
   }

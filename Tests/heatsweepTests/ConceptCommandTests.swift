@@ -82,19 +82,19 @@ extension EndToEndTests {
       let command = "run scans --model compact --patients none --trials 1 --output output"
       let first = try run(command)
       #expect(first.contains("The baseline follows concept") && !first.contains("than chance"), "\(first)")
-      #expect(first.contains("heatsweep \(command) --ignore 1"), "\(first)")
+      #expect(first.contains("heatsweep \(command) --ignore CUES"), "\(first)")
       #expect(try Array(sandbox.results().keys) == ["scans-baseline-00"])
       let table = try CSVTable(path: sandbox.file("concepts.csv").path)
       let (file, concept) = try (table.index(ofColumn: "file"), table.index(ofColumn: "concept_1"))
       let hits = table.rows.count { ($0.cells[concept] == "1") == $0.cells[file].contains(/train-ill|test-healthy/) }
       #expect(table.rows.count == 144 && hits >= 135)
       let page = try text("report.html")
-      #expect(page.contains("Concept 1, followed") && page.contains("--output output --ignore 1"))
+      #expect(page.contains(/Concept 1: \d+\s%, followed/) && page.contains("--output output --ignore CUES"))
 
       let stored = try text("concepts.json")
       let second = try run("\(command) --ignore 1")
       #expect(second.contains("1 already finished") && second.contains("* ignore_1"), "\(second)")
-      #expect(second.contains("relies on concept 1, which you have named as a shortcut"), "\(second)")
+      #expect(second.contains(/“ignore_1” (is not shown to follow|follows|may follow)/), "\(second)")
       #expect(try value("misleading_accuracy", of: "baseline") < 0.5)
       #expect(try value("auroc", of: "ignore_1") > 0.85)
       #expect(try text("concepts.json") == stored)
@@ -168,7 +168,7 @@ extension EndToEndTests {
       let audit = try run("test baseline.heatsweep scans/train --patients none")
       let page = sandbox.root.appending(path: "heatsweep-audit-baseline-train/report.html")
       #expect(try String(contentsOf: page, encoding: .utf8).contains("Concept 1"))
-      #expect(audit.contains(/follows concepts? 1/) && audit.contains("Pasting concept 1"), "\(audit)")
+      #expect(audit.contains(/follows concept 1/) && audit.contains("Pasting concept 1"), "\(audit)")
     }
 
     @Test(.enabled(if: hasPatchWeights, "downloading facebook/dinov2-small failed"))
@@ -203,7 +203,7 @@ extension EndToEndTests {
       try sandbox.linkWeights()
       try writeStudy(arms: "", data: ", masks: marks, irrelevant: [255]")
       try run("run study.yaml --output output")
-      #expect(try text("report.html").contains(/Concept 1(, followed)?: (on the marked artifacts|outside the masks);/))
+      #expect(try text("report.html").contains(/Concept 1: [^;]*; (on the marked artifacts|outside the masks);/))
     }
 
     @Test func `arm that ignores something stays chosen while the tests of that are missing`() throws {
@@ -234,17 +234,17 @@ extension EndToEndTests {
         let file = try JSONSerialization.jsonObject(with: Data(contentsOf: sandbox.file("edits.json"))) as? NSDictionary
         let entries = try #require(file?["entries"] as? [String: [String: [String: Any]]])
         return try entries.values.map {
-          try #require(($0["versions"]?["framing"] as? NSDictionary)?["images"] as? [Int])
+          try #require(($0["versions"]?["framing edited"] as? NSDictionary)?["images"] as? [Int])
         }
       }
 
       try writeStudy(arms: "")
       try run("run study.yaml --output output")
-      #expect(try zoomedImages().map(\.count) == [42])
+      #expect(try zoomedImages().map(\.count) == [11])
       try writeStudy(arms: ", {name: zoomed, mitigation: {ignore: framing}}")
       for _ in 0..<2 {
         try run("run study.yaml --output output")
-        #expect(try zoomedImages().map { $0.sorted() } == [Array(0..<64), Array(0..<64)])
+        #expect(try Set(zoomedImages()).map(\.count) == [31] && zoomedImages().count == 2)
       }
     }
 
@@ -261,7 +261,9 @@ extension EndToEndTests {
     }
 
     @Test(arguments: [
-      ("{ignore: [9]}", "", "from 1 to 8, or `framing`"), ("{type: paper, ignore: framing}", "", "from 1 to 8, found"),
+      ("{ignore: [9]}", "", "from 1 to 8, properties or columns"),
+      ("{type: paper, ignore: framing}", "", "from 1 to 8, found"),
+      ("{type: paper, ignore: color}", "", "from 1 to 8, found"),
       ("{ignore: 1, mask_fraction: 0.5}", "", "which `ignore` replaces"),
       ("[second_pass, {ignore: 1}]", "", "needs whole images"),
       ("{ignore: 1}", "evaluation: {concepts: false}", "remove `concepts: false`"),

@@ -1,3 +1,4 @@
+import Documents
 import Evaluation
 import Mitigations
 import Statistics
@@ -43,10 +44,11 @@ package struct Following: Encodable, Sendable, Equatable {
     in experiment: String = ""
   ) {
     let large = reliances.filter(\.isLarge)
-    var shown = Array(large.prefix(Self.maxCount))
-    if !shown.contains(where: \.isFollowed), let first = large.first(where: \.isFollowed) {
-      shown[shown.count - 1] = first
-    }
+    // Uncertain cues push out neither the first one that is followed, nor one that the user has named.
+    let followed = large.filter(\.isFollowed)
+    let kept = (followed.filter { named?.contains($0.cue.name) == true } + followed.prefix(1) + large).map(\.cue.id)
+      .uniqued().prefix(Self.maxCount)
+    let shown = large.filter { kept.contains($0.cue.id) }
     self.experiment = experiment
     self.arm = arm
     self.isIgnoring = isIgnoring
@@ -87,12 +89,16 @@ extension ExperimentAnalysis {
     [mainReference, chosenArm].flatMap { reliances[$0.name] ?? [] }.filter(\.isFollowed).map(\.cue)
   }
 
-  /// Whether the chosen arm follows a cue that points to a wrong class in most of the study's own test images.
+  /// Whether the chosen arm follows a cue that goes with other classes in the study's own test images.
   var isMisledByCue: Bool {
     let classes = testsByFold(of: chosenArm).map { $0.first?.outcomes.trueClasses ?? [] }
-    return reliances[chosenArm.name, default: []].filter(\.isFollowed).flatMap(\.cue.measures).contains { measure in
-      let agreement = zip(measure.values, classes).flatMap { zip($0, $1).compactMap(measure.agrees) }
-      return 2 * agreement.count(where: \.self) < agreement.count
+    let measures = reliances[chosenArm.name, default: []].filter(\.isFollowed).compactMap(\.cue.measures.first)
+    return measures.contains { measure in
+      let known = zip(measure.values, classes).flatMap(zip).filter { !$0.0.isNaN }
+      let means = [true, false].compactMap { isOwn in
+        known.filter { measure.classes.contains($0.1) == isOwn }.map(\.0).mean
+      }
+      return means.count == 2 && means[0] < means[1]
     }
   }
 }

@@ -30,7 +30,7 @@ extension CoordinatorStateMachine {
     // Workers on this machine did not train while it was suspended.
     let intervalStart = max(lastTimeCheck, lastPauseEnd)
     lastTimeCheck = now
-    for number in Set(workers.compactMap(\.trialNumber)).sorted() {
+    for number in Set(workers.compactMap(\.trialNumber)).sorted() where !isTask(number) {
       guard let leaseStart = trials[number].leases.map(\.startTime).min() else { continue }
       trials[number].heldTime += now - max(intervalStart, leaseStart)
       if trials[number].heldTime >= limit { cancel(number, because: .trialTimeLimit(limit)) }

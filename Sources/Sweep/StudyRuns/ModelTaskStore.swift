@@ -29,11 +29,14 @@ struct ModelTaskStore {
   /// - Throws: `HeatsweepError` if the task cannot have produced the output, and `FileError`.
   mutating func add(_ output: ModelTask.Output, of task: ModelTask) throws {
     guard output.edits.count == task.steps.count else { throw HeatsweepError("expected a result per edit") }
-    for edit in output.edits {
-      var result = task.record.result
-      result?.test?.versions = edit.versions
-      if let reason = result?.valueError(in: task.record.trial.experiment) { throw HeatsweepError(reason) }
+    var result = task.record.result
+    for (step, edit) in zip(task.steps, output.edits) {
+      guard Edit.named(step.edit)?.cues == nil || Set(edit.versions.keys).isSubset(of: [step.name, step.control]) else {
+        throw HeatsweepError("expected the versions of \(step.name)")
+      }
+      result?.test?.add(edit, of: step.edit)
     }
+    if let reason = result?.valueError(in: task.record.trial.experiment) { throw HeatsweepError(reason) }
     try addExamples(output.examples, of: task)
     for (step, result) in zip(task.steps, output.edits) {
       edits.add(result, of: step, to: task.record)
@@ -54,7 +57,9 @@ struct ModelTaskStore {
     guard new.examples.allSatisfy({ $0.role == role }) else { throw HeatsweepError("expected examples of \(role)") }
     let file = task.record.examplesFile(in: OutputEntry.models.url(in: directory))
     guard !new.examples.isEmpty, var all = try? TrialExamples(contentsOf: file, of: task.record.trial),
-      role == .occlusion || !all.examples.contains(where: { $0.swap != nil })
+      !all.examples.contains(where: { own in
+        own.role == role && (role == .swap || new.examples.contains { $0.image == own.image })
+      })
     else { return }
     all.append(new)
     let joined = try all.encoded(format: experiment.source.format)

@@ -13,10 +13,8 @@ import TrialResults
 
 /// The edits that stored models take when a run ends: the staged ones, and the tests by which the study has grown.
 extension StudyDirectory {
-  package typealias PendingEdits = (record: TrialRecord, steps: [Edit.Step])
-
   /// Returns what each compared model lacks of a stage. Those of a fold follow each other, since they share images.
-  package func pendingEdits(of stage: Edit.Stage) -> [PendingEdits] {
+  package func pendingEdits(of stage: Edit.Stage) -> [ModelTask] {
     guard study.experiments.contains(where: { $0.findsConcepts || $0.runsSwapTest }) else { return [] }
     let stored = LaterEdits(in: url)
     return report().analysis.experiments.flatMap { pendingEdits(of: stage, in: $0, after: stored) }.sorted {
@@ -24,8 +22,7 @@ extension StudyDirectory {
     }
   }
 
-  func pendingEdits(of stage: Edit.Stage, in experiment: ExperimentAnalysis, after stored: LaterEdits) -> [PendingEdits]
-  {
+  func pendingEdits(of stage: Edit.Stage, in experiment: ExperimentAnalysis, after stored: LaterEdits) -> [ModelTask] {
     let needed = experiment.neededSteps(of: stage, after: stored)
     return experiment.arms.flatMap(\.included).filter { $0.modelKey != nil }.uniqued(by: \.modelKey).compactMap {
       original in
@@ -37,9 +34,9 @@ extension StudyDirectory {
         record.trial.runsSwapTest && test.versions[swap.name] == nil && test.obstacles[swap.name] == nil
         && test.totals[""]?[swap.quantities[0].rawValue] == nil
       let steps = ((lacksSwap ? [Edit.Step(swap.name)] : []) + needed).filter {
-        stored.lastStage(of: $0, for: record) == ($0.stage == .first ? nil : .first)
+        stored.lacks($0, for: record)
       }
-      return steps.isEmpty ? nil : (record, steps)
+      return steps.isEmpty ? nil : ModelTask(record: record, work: .edits(steps))
     }
   }
 }

@@ -12,10 +12,6 @@ import TrialResults
 
 /// Runs `ModelTask`s, in this process or on the workers of the study.
 extension StudyDirectory {
-  package func editTasks(of stage: Edit.Stage) -> [ModelTask] {
-    pendingEdits(of: stage).map { ModelTask(record: $0.record, work: .edits($0.steps)) }
-  }
-
   /// Runs tasks in this process.
   /// - Parameter willRun: receives the index of each task.
   package func run(
@@ -43,7 +39,7 @@ extension StudyDirectory {
   package func runModelTasks(on workers: FollowUp) throws {
     var results = self
     for stage in Edit.Stage.allCases {
-      let tasks = results.editTasks(of: stage)
+      let tasks = results.pendingEdits(of: stage)
       guard !tasks.isEmpty else { continue }
       try run(tasks, named: "tests on edited images", on: workers)
       results = try StudyDirectory(url)

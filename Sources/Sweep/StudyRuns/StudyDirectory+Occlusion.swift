@@ -23,7 +23,7 @@ extension StudyDirectory {
       return []
     }
     let shown = records.filter { maps[$0.trial.id] != nil }
-    guard try shown.map(model(of:)).hasGlobalReceptiveField else { return [] }
+    guard try shown.contains(where: { try [model(of: $0)].hasGlobalReceptiveField }) else { return [] }
     return shown.compactMap { record in
       let images = maps[record.trial.id, default: []].filter { $0.occlusionMap == nil }.map(\.image)
       return images.isEmpty ? nil : ModelTask(record: record, work: .occlusion(images: images))

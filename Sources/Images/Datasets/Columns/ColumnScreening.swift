@@ -105,7 +105,10 @@ package struct ColumnScreening: Codable, Sendable, Equatable {
 
     let named = settings.labelPolicy != nil && settings.group.map(isAbsentProperty) == true ? nil : settings.group
     screening.group = try named.map { try name($0, in: "group") } ?? columns.first { $0.kind == .group }?.name
-    let dismissed = try settings.dismissedColumns.filter { !isAbsentProperty($0) }.map {
+    let edited = EditableProperty.allCases.map(\.rawValue) + ["framing"]
+    let dismissed = try settings.dismissedColumns.filter {
+      !isAbsentProperty($0) && (names.contains($0) || !edited.contains($0))
+    }.map {
       try name($0, in: "not_shortcuts")
     }
     for index in columns.indices {

@@ -11,13 +11,9 @@ package struct Concept: Codable, Sendable, Equatable {
   /// The classes that it points to, since their training images have it more often than those of other classes.
   package let classes: [Int]
 
-  /// Whether it predicts them better than the best of many clusters would by chance.
-  package let isAssociated: Bool
-
-  package init(number: Int, classes: [Int], isAssociated: Bool) {
+  package init(number: Int, classes: [Int]) {
     self.number = number
     self.classes = classes
-    self.isAssociated = isAssociated
   }
 
   /// The name in tables.

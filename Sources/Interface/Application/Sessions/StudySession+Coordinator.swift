@@ -29,14 +29,13 @@ extension StudySession {
   /// Returns the work that `writeReport` would otherwise do alone, one model after another.
   private func makeFollowUp(findsCues: Bool) -> FollowUp {
     FollowUp { workers in
-      var results = try StudyDirectory(directory)
-      guard results.hasFinalModels else { return }
-      if findsCues, results.study.experiments.contains(where: \.findsConcepts) {
-        findCues(heedStop: workers.heedStop)
-        try workers.heedStop()
-        results = try StudyDirectory(directory)
-      }
-      try results.runModelTasks(on: workers)
+      // Slurm's jobs would idle during the search. Other workers may leave the features that it needs in the cache.
+      if settings.backend == .slurm { findCues(heedStop: workers.heedStop) }
+      try workers.waitForTrials()
+      guard try StudyDirectory(directory).hasFinalModels else { return }
+      if findsCues, settings.backend != .slurm { findCues(heedStop: workers.heedStop) }
+      try workers.heedStop()
+      try StudyDirectory(directory).runModelTasks(on: workers)
     }
   }
 

@@ -63,7 +63,7 @@ extension StudyDirectory {
     }
     var results = try StudyDirectory(url)
     for stage in Edit.Stage.allCases {
-      let pending = results.editTasks(of: stage)
+      let pending = results.pendingEdits(of: stage)
       guard !pending.isEmpty else { continue }
       do {
         Threads.setCount(AvailableCores.count)

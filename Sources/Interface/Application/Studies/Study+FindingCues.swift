@@ -32,8 +32,8 @@ extension Study {
         guard let images = try examinedImages(of: label, seed: seed, datasets: datasets),
           let dataset = try label.source.customDataset?.load(from: datasets)
         else { continue }
-        let dismissed = label.source.customDataset?.settings.dismissedColumns ?? []
-        var record = finder.record(of: images, origin: originOfCues(in: label), dismissed: dismissed, seed: seed)
+
+        var record = finder.record(of: images, origin: originOfCues(in: label), seed: seed)
         var known = FoundCues(properties: record)
         known.columns = dataset.summary.screening.reported.columns.compactMap { screened in
           let column = dataset.columns.first { $0.name == screened.name }

@@ -26,8 +26,10 @@ struct CueTester {
     self.validationAccuracy = validationAccuracy
     classCount = models.first?.outcomes.classCount ?? 2
     testCount = labelCount * cues.reduce(0) { $0 + ($1.measures.isEmpty ? 0 : 1) + ($1.change == nil ? 0 : 1) }
-    hasLogits =
-      models.allSatisfy(\.outcomes.hasLogits) && (validationAccuracy == nil || validated.count == models.count)
+    // Without the logits of validation images, those of the test images give the gap only if they are alike.
+    let accuracy = models.compactMap(\.outcomes.balancedAccuracy?.value).mean ?? 0
+    let areAlike = validationAccuracy?.value ?? 0 < accuracy + Drop.tolerance
+    hasLogits = models.allSatisfy(\.outcomes.hasLogits) && (areAlike || validated.count == models.count)
     let kinds = hasLogits ? [true, false] : [false]
     unedited = Dictionary(
       uniqueKeysWithValues: kinds.map { ($0, Responses(folds.map { $0.map(\.outcomes) }, usesLogits: $0)) })

@@ -73,8 +73,10 @@ package struct ExperimentAnalysis: Sendable {
       shortcut = Shortcut(of: [mainReference], in: name)
     }
     let group = screening.columns.first { $0.name == screening.group && $0.isNamed }?.name
+    // Earlier versions asked only for significance, and stored studies keep their choice.
+    let isStored = source.customDataset?.settings.predatesVersion6 == true
     let followsGroup = reliances[mainReference.name, default: []].contains {
-      $0.cue.name == group && $0.real?.p ?? 1 < significanceLevel
+      $0.cue.name == group && (isStored ? $0.real?.p ?? 1 < significanceLevel : $0.isFollowed)
     }
     let isMarked = source.customDataset == nil || source.format.masksMarkIrrelevantRegion
     shortcutMetrics =
@@ -126,7 +128,7 @@ package struct ExperimentAnalysis: Sendable {
     }.map(\.name).uniqued().sorted()
     columns = ColumnAnalysis.all(of: screening.columns.filter { !labelCopies.contains($0.name) }, arms: arms)
     cues = (dataset?.cues(hasEdits: settings.findsConcepts) ?? []).filter {
-      $0.kind != .column || !labelCopies.contains($0.name)
+      !($0.kind == .column ? labelCopies : source.customDataset?.settings.dismissedColumns ?? []).contains($0.name)
     }
     for arm in arms where !cues.isEmpty && !arm.included.isEmpty {
       reliances[arm.name] = [Reliance](
@@ -141,14 +143,11 @@ package struct ExperimentAnalysis: Sendable {
     return (0..<(source.foldCount ?? 1)).map { byFold[$0, default: []].compactMap { arm.tested($0) } }
   }
 
-  /// The names of the image properties that predict the class with almost no exceptions, and that no edit has tested.
-  /// The list is empty if a region or a column is followed, which is the more informative finding.
+  /// The names of the image properties that predict the class with almost no exceptions. The list is empty if a region,
+  /// a property or a column is followed, which is the more informative finding.
   package var confoundedProperties: [String] {
-    let followed = followedCues.map(\.name)
-    guard shortcut == nil, !columns.contains(where: { followed.contains($0.column.name) }) else { return [] }
-    let edited = reliances[chosenArm.name, default: []].filter { $0.edited != nil }.map(\.cue.name)
+    guard shortcut == nil, followedCues.allSatisfy({ $0.kind == .concept }) else { return [] }
     return columns.map(\.column).filter { $0.kind == .property && $0.isNamed && !$0.isContradicted }.map(\.name)
-      .filter { !edited.contains($0) }
   }
 
   // MARK: The choice of the model

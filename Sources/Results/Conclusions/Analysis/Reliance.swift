@@ -51,9 +51,10 @@ package struct Reliance: Sendable {
   /// Whether the fraction is large, significantly or not.
   package var isLarge: Bool { deciding?.isLarge == true }
 
-  /// Whether more edited images could change the cue's fraction, or whether it is followed.
+  /// Whether more edited images could change the cue's fraction, or what it rests on.
   package var needsMoreEdits: Bool {
-    edited?.fraction.interval?.upper ?? 1 > (real?.isFollowed == true ? real?.fraction.value ?? 0 : Self.minFraction)
+    let known = real?.isFollowed == true && edited?.isFollowed == true ? real?.fraction.value : nil
+    return edited?.fraction.interval?.upper ?? 1 > known ?? Self.minFraction
   }
 }
 

@@ -15,12 +15,13 @@ struct CueSection {
     let figures = try analysis.tasks.filter { _ in hasPictures }.map { task -> Figure? in
       let label = task.experiments.first { $0.name == main.name } ?? task.experiments[0]
       let illustrated = task.experiments.compactMap(\.concepts).first { $0.profiles.contains { !$0.pictures.isEmpty } }
+      let arm = label.followings.first?.arm ?? label.chosenArm.name
       return try CueFigure(
         found: label.dataset?.found ?? FoundCues(), illustrated: illustrated, format: label.source.format,
         className: label.source.className(at:)
       )
-      .figure(of: label.reliances[label.chosenArm.name] ?? [])?
-      .introduced(by: "Experiment \(label.name), \(label.chosenArm.quotedName)", name: "\(label.name)-cues")
+      .figure(of: label.reliances[arm] ?? [])?
+      .introduced(by: "Experiment \(label.name), \(arm.inQuotes)", name: "\(label.name)-cues")
     }
     let tables = analysis.stacked { experiment in
       let arms = ([experiment.chosenArm] + experiment.arms.filter(\.isSelected)).map(\.name).uniqued()

@@ -13,10 +13,13 @@ extension TaskAnalysis {
     let leading = conclusion.findings[0]
     let remedies = conclusion.findings.dropFirst().filter {
       if case .comparison(let difference) = $0 {
-        (difference.verdict == .better || experiments[0].settings.ignored != nil) && !conclusion.isAtChance
-      } else {
-        false
+        // The sentence about the cost says the same.
+        let isCost =
+          difference.verdict == .worse && experiments[0].cost(of: experiments[0].chosenArm)?.metric == difference.metric
+        return (difference.verdict == .better || experiments[0].settings.ignored != nil) && !conclusion.isAtChance
+          && !isCost
       }
+      return false
     }
     let all = ([leading] + remedies).flatMap { sentences(about: $0, advising: conclusion.advisedArm) }
     if case .incomplete = leading { return all }

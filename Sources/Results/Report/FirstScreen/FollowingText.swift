@@ -11,9 +11,8 @@ extension Following {
       (isShown && !$0.test.isFollowed ? "perhaps " : "") + $0.kind.title(of: $0.cue)
         + ($0.isNamed ? " (named as a shortcut)" : "")
     }
-    let verb = isShown ? "follows" : "may follow"
-    let claim =
-      !isIgnoring ? verb : cues.contains(where: \.isNamed) ? (isShown ? "still follows" : "may still follow") : verb
+    let isStill = isIgnoring && cues.contains { $0.isNamed && $0.test.isFollowed }
+    let claim = isStill ? "still follows" : isShown ? "follows" : "may follow"
     let end = isIgnoring && !cues.contains(where: \.isNamed) ? " instead" : ""
     let evidence = cues.map { item in
       let basis =
@@ -22,7 +21,7 @@ extension Following {
       let own = item.action == nil ? example(item.cue) : nil
       return "\((own ?? item.figure).capitalizedStart) (\(basis)\(item.test.isFollowed ? "" : "; uncertain"))."
     }
-    let rest = otherCount > 0 ? ["The report has \(otherCount.counted("smaller cue"))."] : []
+    let rest = otherCount > 0 ? ["The report has \(otherCount.counted("more cue"))."] : []
     let doubt = cues.allSatisfy(\.isNamed) ? [] : ["Only you can tell an artifact from a sign of the class."]
     return ["\(model) \(claim) \(objects.list("and"))\(end)."] + evidence + rest + doubt
   }
@@ -30,7 +29,8 @@ extension Following {
 
 extension Following.Item {
   fileprivate var figure: String {
-    let title = kind.title(of: cue)
+    // A name such as `borders` would need another verb.
+    let title = kind == .property && action == nil ? "the property \(cue.inQuotes)" : kind.title(of: cue)
     // A model can be so sure that even a large cue changes no decision.
     guard let drop = test.accuracy, drop.size >= 0.01 else {
       return

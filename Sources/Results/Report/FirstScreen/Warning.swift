@@ -120,7 +120,8 @@ extension TaskAnalysis {
       // What only the reference follows is the reason for the chosen arm, and casts no doubt on it.
       case .follows(let following)
       where following.cues.isEmpty || following.cues.allSatisfy(\.isNamed) && !isChosen(following.arm): nil
-      case .shortcut, .follows, .generalizationGap, .confounded, .chance:
+      case .follows: sentences(about: finding).prefix(2).joined(separator: " ")
+      case .shortcut, .generalizationGap, .confounded, .chance:
         sentences(about: finding).joined(separator: " ")
       default: nil
       }

@@ -16,8 +16,9 @@ package struct LaterEdits: Codable, Sendable {
 
   package init() {}
 
+  /// Adds the result of a step, unless it is there already, as when a GPU has run out of memory and begins again.
   package mutating func add(_ result: EditResult, of step: Edit.Step, to record: TrialRecord) {
-    guard let key = record.modelKey else { return }
+    guard let key = record.modelKey, lacks(step, for: record) else { return }
     entries[key, default: Entry()].versions.merge(result.versions) { $0.followed(by: $1) }
     entries[key]?.obstacles[step.edit] = result.obstacle
     entries[key]?.stages[step.name] = step.stage
@@ -31,6 +32,11 @@ package struct LaterEdits: Codable, Sendable {
         entries[key]?.stages[name] = nil
       }
     }
+  }
+
+  /// Returns whether a step is the next one of its edit for a model.
+  package func lacks(_ step: Edit.Step, for record: TrialRecord) -> Bool {
+    lastStage(of: step, for: record) == (step.stage == .first ? nil : .first)
   }
 
   /// Returns the last stage that a model has taken of a step's edit; `nil` for none.

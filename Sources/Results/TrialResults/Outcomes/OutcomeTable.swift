@@ -1,4 +1,5 @@
 import Attribution
+import Evaluation
 import Statistics
 import Studies
 
@@ -48,7 +49,12 @@ package struct OutcomeTable: Sendable {
           numbering.numbers(of: $0)
         }
       }
-      for record in members {
+      // Version 5.0 zoomed in another way. Models that are compared must have had the same images.
+      let replaced = Edit.all.map(\.name).filter { name in
+        members.compactMap(\.result?.test?.versions).contains { $0[name] == nil && $0[Edit.Step(name).name] != nil }
+      }
+      for var record in members {
+        for name in replaced { record.result?.test?.versions[name] = nil }
         add(ownTest(of: record), for: record, testSet: nil)
         for test in externalTests(of: experiment) {
           add(self.test(ofMeanOf: [record], on: test), for: record, testSet: test.name)

@@ -126,6 +126,7 @@ extension Ignored {
   fileprivate var armName: String {
     let name = (["ignore"] + names).joined(separator: "_")
     let valid = String(DocumentField.validName(for: name).prefix(40))
-    return valid == name ? name : "\(valid.prefix(33))-\(sha256(name.utf8).prefix(6))"
+    return valid == name && (columns.isEmpty || names.count == 1)
+      ? name : "\(valid.prefix(33))-\(sha256(name.utf8).prefix(6))"
   }
 }

@@ -5,7 +5,6 @@ import Evaluation
 import Files
 import Images
 import Mitigations
-import PixelProcessing
 
 extension Study {
   /// What the arms name, which is resolved before they can be trained.
@@ -35,7 +34,10 @@ extension Study {
         return original
       }
       let named = original.alternatives.flatMap(\.mitigations).compactMap(\.ignored).uniqued(by: \.names)
-      let all = try named.map { try $0.resolved(among: cues, of: dataset, in: original) }
+      let labels = try experiments.filter { $0.baseName == original.baseName && !named.flatMap(\.columns).isEmpty }
+        .compactMap { try $0.source.customDataset?.load(from: datasets).summary.screening.columns }
+      let adjustable = labels.joined().filter(\.isContradictedInTraining).map(\.name)
+      let all = try named.map { try $0.resolved(among: cues, of: dataset, in: original, adjustable: adjustable) }
       var experiment = original
       for index in experiment.arms.indices {
         experiment.arms[index].updateAlternatives { arm in
@@ -54,9 +56,10 @@ extension Study {
 }
 
 extension Ignored {
-  fileprivate func resolved(among found: FoundCues, of dataset: PreparedDataset, in experiment: Experiment) throws
-    -> Ignored
-  {
+  /// - Parameter adjustable: the columns that any label can be adjusted for. The other labels leave them out.
+  fileprivate func resolved(
+    among found: FoundCues, of dataset: PreparedDataset, in experiment: Experiment, adjustable: [String]
+  ) throws -> Ignored {
     func error(_ problem: String) -> HeatsweepError { HeatsweepError("ignore: \(experiment.name) \(problem)") }
     guard var resolved = Ignored(names) else { return self }
     let learned = experiment.source.foldCount == nil ? dataset.sets.training : dataset.sets.all
@@ -75,7 +78,7 @@ extension Ignored {
     for property in properties {
       guard let record = found.properties, let edit = record.edits.first(where: { $0.property == property }) else {
         throw error(
-          "has no classes that differ in their \(property.rawValue), or lists it in `not_shortcuts`; remove it")
+          "has no classes that differ in their \(property.rawValue); remove it")
       }
       resolved.edits = (resolved.edits ?? []) + [edit]
       guard
@@ -85,24 +88,22 @@ extension Ignored {
       try resolved.adjust(for: values.map { $0.isNaN ? nil : $0 > edit.midpoint ? 1 : 0 })
     }
     for name in columns {
-      guard let screened = screening.columns.first(where: { $0.name == name }),
-        let column = dataset.columns.first(where: { $0.name == name })
-      else {
-        if written.contains(name) {
-          throw error("has a single value in the column \(quoted(name)), or too many rare ones; remove it")
-        }
-        // A property without an edit is a column only for the labels that it predicts.
-        if experiment.source.label != nil, ImageProperty(rawValue: name) != nil { continue }
-        let known = editable + screening.columns.map(\.name).filter { !editable.contains($0) }
+      let screened = screening.columns.first { $0.name == name }
+      if screened?.isContradictedInTraining == true, let column = dataset.columns.first(where: { $0.name == name }) {
+        try resolved.adjust(for: column.indices.map { column.values[$0] == ImageColumn.unknown ? nil : $0 })
+      } else if adjustable.contains(name) {
+        continue
+      } else if screened != nil {
+        throw error(
+          "has too few training patients whose class contradicts \(quoted(name)), which has no edit; add such images")
+      } else if written.contains(name) {
+        throw error("has a single value in the column \(quoted(name)), or too many rare ones; remove it")
+      } else {
+        let known = (editable + screening.columns.map(\.name)).uniqued()
         throw error(
           "has no cue \(quoted(name)); name the number of a concept, or \(known.quotedList())"
             + SpellingSuggestion.text(for: name, among: known))
       }
-      guard screened.isContradictedInTraining else {
-        throw error(
-          "has too few training patients whose class contradicts \(quoted(name)), which has no edit; add such images")
-      }
-      try resolved.adjust(for: column.indices.map { column.values[$0] == ImageColumn.unknown ? nil : $0 })
     }
     return resolved
   }

@@ -25,21 +25,18 @@ package struct FoundCues: Sendable, Equatable {
     self.properties = properties
   }
 
-  /// Returns the cues of all edits, and the columns. A column that measures a property joins its cue.
+  /// Returns the cues of all edits, and the columns. A column that measures an edited property gives way to it, since
+  /// it mixes several, such as sharpness and noise.
   /// - Parameter hasEdits: whether the images are edited at all.
   package func all(hasEdits: Bool) -> [Cue] {
     var cues = hasEdits ? Edit.all.flatMap { $0.cues?(self) ?? [] } : []
     for (column, values) in columns.map({ ($0.screened, $0.values) }) {
       let kind: Cue.Kind = column.kind == .property ? .property : .column
-      let measures = column.measures(of: values)
-      if let index = cues.firstIndex(where: { $0.name == column.name && $0.kind == kind }) {
-        cues[index].measures += measures
-      } else {
-        // `--ignore` gives some words another meaning.
-        let isPlain = Ignored([column.name])?.columns == [column.name] && !["border", "none"].contains(column.name)
-        let canBeIgnored = hasEdits && column.isContradictedInTraining && isPlain && !column.name.contains(",")
-        cues.append(Cue(name: column.name, kind: kind, measures: measures, canBeIgnored: canBeIgnored))
-      }
+      guard !cues.contains(where: { $0.name == column.name && $0.kind == kind }) else { continue }
+      // `--ignore` gives some words another meaning.
+      let isPlain = Ignored([column.name])?.columns == [column.name] && !["border", "none"].contains(column.name)
+      let canBeIgnored = hasEdits && column.isContradictedInTraining && isPlain && !column.name.contains(",")
+      cues.append(Cue(name: column.name, kind: kind, measures: column.measures(of: values), canBeIgnored: canBeIgnored))
     }
     return cues
   }

@@ -8,7 +8,7 @@ extension Edit {
   package static let framing = Edit(
     name: "framing", quantities: [.framingAccuracy, .framingFlipRate],
     cues: { _ in
-      let change = Cue.Change(step: Step("framing"), action: "zooming out by an eighth")
+      let change = Cue.Change(step: Step("framing"), action: "zooming out by an eighth, in the classes that it harms,")
       return [Cue(name: "framing", kind: .property, change: change, canBeIgnored: true)]
     },
     versions: { _, pixels, format, _ in

@@ -63,18 +63,14 @@ package struct ConceptFinder {
     where chosen.count < Concept.numbers.count && !chosen.contains(where: { clusters.areAlike($0.cluster, cluster) }) {
       if let threshold = peaks(of: cluster, in: labels[0]).otsuThreshold { chosen.append((cluster, threshold)) }
     }
-    return zip(labels, scores).enumerated().map { index, both in
-      let (label, scores) = both
+    return labels.enumerated().map { index, label in
       let classCount = label.images.format.classes.count
-      let testCount = clusters.count * labels.count * (classCount == 2 ? 1 : classCount)
-      let limit = -NormalDistribution.quantile(significanceLevel / 2 / Double(testCount))
       let profiles = chosen.map { profile(of: $0.cluster, above: $0.threshold, in: label, hasPictures: index == 0) }
       let all = zip(chosen, profiles).enumerated().map { rank, both in
         let frequencies = both.1.frequencies
         let mean = frequencies.reduce(0, +) / Double(classCount)
         let classes = frequencies.indices.filter { frequencies[$0] > mean }
-        return Concept(
-          number: rank + 1, classes: classes, isAssociated: scores[both.0.cluster] > limit && !classes.isEmpty)
+        return Concept(number: rank + 1, classes: classes)
       }
       let cells = (0..<label.images.count).map { image in
         zip(chosen, all).reduce([UInt8](repeating: 0, count: rows * columns)) { bits, both in

@@ -18,8 +18,7 @@ package struct PropertyFinder {
 
   package init() {}
 
-  /// - Parameter dismissed: the names in `not_shortcuts`.
-  package mutating func record(of label: ExaminedImages, origin: String, dismissed: [String] = [], seed: UInt64)
+  package mutating func record(of label: ExaminedImages, origin: String, seed: UInt64)
     -> PropertyRecord
   {
     let images = label.images
@@ -32,7 +31,7 @@ package struct PropertyFinder {
     let learned = images.subset(0..<label.learnedCount)
     let edits = PropertyEdit.all(in: learned, measures: Array(all.prefix(learned.count)), seed: seed)
     return PropertyRecord(
-      experiment: label.experiment, origin: origin, edits: edits.filter { !dismissed.contains($0.property.rawValue) },
+      experiment: label.experiment, origin: origin, edits: edits,
       measures: all, positions: images.positions, tests: label.tests)
   }
 
@@ -45,8 +44,9 @@ package struct PropertyFinder {
     for cue in cues where cue.kind != .concept {
       let values = Array((cue.measures.first?.values ?? []).joined().prefix(all.count))
       let sorted = values.indices.filter { !values[$0].isNaN }.sorted { (values[$0], $0) < (values[$1], $1) }
-      // The very ends are often broken images.
-      let ends = [sorted, sorted.reversed()].map { $0.dropFirst($0.count / 20).uniqued { patients[$0] }.prefix(2) }
+      // The very ends of a property are often broken images.
+      let skipped = cue.change == nil ? 0 : sorted.count / 20
+      let ends = [sorted, sorted.reversed()].map { $0.dropFirst(skipped).uniqued { patients[$0] }.prefix(2) }
       let property = cue.change?.step.property
       let isFine = [.sharpness, .noise, .compression].contains(property?.property)
       for (indices, word) in zip(ends, [property?.comparatives.less, property?.comparatives.more]) {
