@@ -318,16 +318,16 @@ struct NullStudy {
     }
     let patientsOnce = test.indices.uniqued { test[$0].patient }
     let budget = max(31 / (design.foldCount ?? 1), 2)
-    for number in 0...Concept.numbers.count where conceptEffect != nil {
-      // The seams of each version change the features, and so does each zoom, which has the number 0.
-      let names =
-        number == 0 ? ["framing control", "framing edited"] : ["paste_control \(number)", "pasted \(number)"]
+    for number in -1...Concept.numbers.count where conceptEffect != nil {
+      // The seams of each version change the features, and so does each zoom, which has no number from 1.
+      let zoom = number == 0 ? "framing" : "cropped framing"
+      let names = number < 1 ? ["\(zoom) control", "\(zoom) edited"] : ["paste_control \(number)", "pasted \(number)"]
       // All arms get the same images.
-      let sample = Array(patientsOnce.filter { number == 0 || test[$0].classIndex != 1 }.evenlySpaced(budget))
+      let sample = Array(patientsOnce.filter { number < 1 || test[$0].classIndex != 1 }.evenlySpaced(budget))
       for (isEdited, name) in zip([false, true], names) where !sample.isEmpty {
         let decisions = sample.map { index in
           var image = test[index]
-          image.features = zip(image.features, noise()).map { $0 + (number == 0 ? 0.1 : 1) * $1 }
+          image.features = zip(image.features, noise()).map { $0 + (number < 1 ? 0.1 : 1) * $1 }
           let change = number != 1 ? 0 : (isEdited ? 1.0 : 0) - Double(concepts(in: image) & 1)
           for index in Self.objectFeatureCount..<Self.featureCount {
             image.features[index] += change * (conceptEffect ?? 0)

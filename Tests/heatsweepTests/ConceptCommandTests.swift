@@ -213,7 +213,8 @@ extension EndToEndTests {
       try sandbox.write(
         sandbox.text("study.yaml").replacing("folder: scans", with: data)
           + "min_validation_accuracy: 0\n", to: "study.yaml")
-      #expect(try run("run study.yaml --output output").contains("* baseline"))
+      let screen = try run("run study.yaml --output output")
+      #expect(screen.contains("* baseline"), "\(screen) \(sandbox.text("output/results.csv"))")
       try FileManager.default.removeItem(at: sandbox.file("edits.json"))
       #expect(try run("status output").contains("* zoomed"))
     }

@@ -44,13 +44,18 @@ extension StudyDirectory {
 extension ExperimentAnalysis {
   /// Returns the steps that any arm needs. All arms take them, so that they get the same images.
   fileprivate func neededSteps(of stage: Edit.Stage, after stored: LaterEdits) -> [Edit.Step] {
-    cues.compactMap { cue in
-      guard var step = cue.change?.step else { return nil }
-      step.stage = stage
+    let needed = cues.filter { cue in
       // A stage that has begun is not decided again on its own results.
-      let hasBegun = arms.flatMap(\.included).contains { stored.lastStage(of: step, for: $0) == .rest }
+      let hasBegun = arms.flatMap(\.included).contains { record in
+        cue.steps.contains { stored.lastStage(of: $0, for: record) == .rest }
+      }
       let isUndecided = reliances.values.joined().contains { $0.cue.id == cue.id && $0.needsMoreEdits }
-      return stage == .first || settings.ignored?.contains(cue.name) == true || hasBegun || isUndecided ? step : nil
+      return stage == .first || settings.ignored?.contains(cue.name) == true || hasBegun || isUndecided
+    }
+    return needed.flatMap(\.steps).map { first in
+      var step = first
+      step.stage = stage
+      return step
     }
   }
 }

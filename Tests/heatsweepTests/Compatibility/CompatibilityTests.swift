@@ -31,7 +31,7 @@ extension EndToEndTests {
     /// Writes the tables of an output directory again, and expects all that a release has written into them.
     /// Since 5.0, their intervals count patients, and the first screen marks the ensemble on an external test set. If
     /// that is small, it takes nothing from models that beat chance before. Since 6.0, the finding compares the chosen
-    /// arm if that ignores something.
+    /// arm if that ignores something, and not by the edit that it was trained on.
     private func expectSameTables(in sandbox: StudySandbox, hasPatientsBefore5: Bool) throws {
       let files = Self.tables.map(sandbox.file)
       let promised = try files.map { try PromisedOutput($0) }
@@ -50,6 +50,10 @@ extension EndToEndTests {
         let comparison = ".conclusions[1].findings[1].comparison.difference."
         if broken.contains("\(comparison)arm was center, and is ignoring") {
           broken.removeAll { $0.hasPrefix(comparison) }
+        }
+        for line in broken.filter({ $0.contains(".metric was pasted_accuracy, and is ") }) {
+          let path = line.components(separatedBy: "metric was")[0]
+          broken.removeAll { $0.hasPrefix(path) }
         }
         #expect(broken == [], "\(file.lastPathComponent)")
       }

@@ -5,8 +5,11 @@ import Foundation
 ///
 /// Since 4.0, the other models of a search are not `included`. They are counted as they were in 3.0.
 struct PromisedOutput {
-  /// These describe the program that prints them, the moment or the location. `other_shards` went with `--shard`.
-  private static let changingKeys: Set = ["versions", "results_digest", "time", "report", "other_shards"]
+  /// These describe the program that prints them, the moment or the location. `other_shards` went with `--shard`, and
+  /// `cues.csv` has replaced the last two in 6.0.
+  private static let changingKeys: Set = [
+    "versions", "results_digest", "time", "report", "other_shards", "effects", "following",
+  ]
 
   private var values: [String: String] = [:]
 
@@ -36,7 +39,10 @@ struct PromisedOutput {
       // An empty object is a case of an enum.
       if object.isEmpty { values[path] = "{}" }
       for (key, value) in object where !Self.changingKeys.contains(key) {
-        add(value, at: "\(path).\(key)")
+        // Since 6.0, a large cue that is not significant is a warning.
+        let warnings = key == "warnings" ? value as? [[String: Any]] : nil
+        add(
+          warnings?.filter { ($0["text"] as? String)?.contains(" may follow ") != true } ?? value, at: "\(path).\(key)")
       }
       if let searched = object["searched"] as? Int, let included = object["included"] as? Int {
         add(included + searched, at: "\(path).included")

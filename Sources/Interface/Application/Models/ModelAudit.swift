@@ -143,8 +143,8 @@ package struct ModelAudit {
         examples.append(edited.examples)
       }
     }
-    try run(Edit.all.filter { $0.cues == nil }.map { Edit.Step($0.name) } + cues.compactMap(\.change?.step))
-    try run(audit.reliances.filter(\.needsMoreEdits).compactMap(\.cue.change?.step), stage: .rest)
+    try run(Edit.all.filter { $0.cues == nil }.map { Edit.Step($0.name) } + cues.flatMap(\.steps))
+    try run(audit.reliances.filter(\.needsMoreEdits).flatMap(\.cue.steps), stage: .rest)
     return (audit, decisions.oodLevels)
   }
 

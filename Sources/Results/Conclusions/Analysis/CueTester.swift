@@ -86,16 +86,19 @@ struct CueTester {
 
   func edited(_ cue: Cue) -> Reliance.Test? {
     guard let change = cue.change else { return nil }
-    let outcomes = [change.step.control, change.step.name].map { name in
-      folds.map { $0.compactMap { $0.outcomes(ofVersion: name) } }
+    let outcomes = change.steps.map { step in
+      [step.control, step.name].map { name in folds.map { $0.compactMap { $0.outcomes(ofVersion: name) } } }
     }
-    let usesLogits = hasLogits && outcomes.joined().joined().allSatisfy(\.hasLogits)
-    let (control, edited) = (
-      Responses(outcomes[0], usesLogits: usesLogits), Responses(outcomes[1], usesLogits: usesLogits)
-    )
-    let sides = change.step.classes.isEmpty ? Set(edited.classes).sorted().map { [$0] } : [change.step.classes]
-    return test(.edit, sides.map { ($0, change.scale, control.shift(of: $0, to: edited)) }, usesLogits: usesLogits) {
-      (control.accuracy(besides: sides[$0]), edited.accuracy(besides: sides[$0]))
+    let usesLogits = hasLogits && outcomes.joined().joined().joined().allSatisfy(\.hasLogits)
+    let pairs = outcomes.map { both in both.map { Responses($0, usesLogits: usesLogits) } }
+    let known = change.steps[0].classes
+    let sides = (known.isEmpty ? Set(pairs[0][0].classes).sorted().map { [$0] } : [known]).map { side in
+      let shifts = pairs.map { (pair: $0, slope: $0[0].shift(of: side, to: $0[1])) }
+      return (classes: side, weakest: shifts.min { $0.slope?.value ?? -.infinity < $1.slope?.value ?? -.infinity })
+    }
+    return test(.edit, sides.map { ($0.classes, change.scale, $0.weakest?.slope) }, usesLogits: usesLogits) { index in
+      let (side, weakest) = sides[index]
+      return (weakest?.pair[0].accuracy(besides: side), weakest?.pair[1].accuracy(besides: side))
     }
   }
 }

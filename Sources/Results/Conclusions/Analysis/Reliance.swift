@@ -54,7 +54,7 @@ package struct Reliance: Sendable {
   /// Whether more edited images could change the cue's fraction, or what it rests on.
   package var needsMoreEdits: Bool {
     let known = real?.isFollowed == true && edited?.isFollowed == true ? real?.fraction.value : nil
-    return edited?.fraction.interval?.upper ?? 1 > known ?? Self.minFraction
+    return edited?.fraction.interval?.upper ?? 0 > known ?? Self.minFraction
   }
 }
 

@@ -15,7 +15,9 @@ extension TaskAnalysis {
       if case .comparison(let difference) = $0 {
         // The sentence about the cost says the same.
         let isCost =
-          difference.verdict == .worse && experiments[0].cost(of: experiments[0].chosenArm)?.metric == difference.metric
+          difference.verdict == .worse && testSet.name == nil
+          && [testSet.overall, testSet.accuracy].contains(difference.metric)
+          && experiments[0].cost(of: experiments[0].chosenArm) != nil
         return (difference.verdict == .better || experiments[0].settings.ignored != nil) && !conclusion.isAtChance
           && !isCost
       }

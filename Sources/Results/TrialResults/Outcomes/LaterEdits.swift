@@ -27,7 +27,7 @@ package struct LaterEdits: Codable, Sendable {
   /// Forgets the edits of some cues for the models of an experiment.
   package mutating func remove(_ cues: [Cue], of experiment: String) {
     for key in entries.keys where key.hasPrefix("\(experiment) ") {
-      for name in cues.compactMap(\.change?.step).flatMap({ [$0.name, $0.control] }) {
+      for name in cues.flatMap(\.steps).flatMap({ [$0.name, $0.control] }) {
         entries[key]?.versions[name] = nil
         entries[key]?.stages[name] = nil
       }

@@ -31,7 +31,8 @@ package struct Cue: Sendable {
 
   /// An edit that adds the cue to images, with its control.
   package struct Change: Sendable {
-    package var step: Edit.Step
+    /// One step, or several with different side effects, of which the one with the smallest effect counts.
+    package let steps: [Edit.Step]
 
     /// What the edit does, such as "making images of another class blurrier".
     package let action: String
@@ -49,6 +50,8 @@ package struct Cue: Sendable {
   package var measures: [Measure] = []
 
   package var change: Change?
+
+  package var steps: [Edit.Step] { change?.steps ?? [] }
 
   /// Whether `ignore` takes the `name`.
   package var canBeIgnored = false

@@ -2,17 +2,24 @@ import Attribution
 import Images
 
 extension Edit {
-  /// Zooms out by an eighth. A model fails if the classes were framed differently, as by two cameras. The control is
-  /// zoomed out a little, so that both versions are interpolated, have mirrored edges, and show the whole image.
-  /// Zooming in would cut off marks at the edge, and a black frame would be a mark itself.
+  /// Zooms out by an eighth. A model fails if the classes were framed differently, as by two cameras.
+  ///
+  /// No zoom keeps both the size and the contents of an image, so that there are two pairs of versions. One shows the
+  /// whole image with mirrored edges, and the other is cropped instead. Only the framing changes alike in both.
   package static let framing = Edit(
     name: "framing", quantities: [.framingAccuracy, .framingFlipRate],
     cues: { _ in
-      let change = Cue.Change(step: Step("framing"), action: "zooming out by an eighth, in the classes that it harms,")
+      let change = Cue.Change(
+        steps: [Step("framing"), Step("framing", cue: "cropped framing")],
+        action: "zooming out by an eighth, in the classes that it harms,")
       return [Cue(name: "framing", kind: .property, change: change, canBeIgnored: true)]
     },
-    versions: { _, pixels, format, _ in
-      (format.zoom(pixels, by: 0.97, isMirrored: true), format.zoom(pixels, by: 0.97 * 7 / 8, isMirrored: true))
+    versions: { step, pixels, format, _ in
+      // Neither zoom is 1, so that both versions are interpolated.
+      let control = step.name == Step("framing").name ? 0.97 : 1.16
+      return (
+        format.zoom(pixels, by: control, isMirrored: true), format.zoom(pixels, by: control * 7 / 8, isMirrored: true)
+      )
     })
 }
 

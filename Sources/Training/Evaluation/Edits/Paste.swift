@@ -49,7 +49,8 @@ extension FoundCues {
         edit: "pasted", name: "pasted \(concept.number)", control: "paste_control \(concept.number)",
         classes: concept.classes, concepts: own)
       cue.change = Cue.Change(
-        step: step, action: "pasting concept \(concept.number) into images of another class", scale: means[0] - means[1]
+        steps: [step], action: "pasting concept \(concept.number) into images of another class",
+        scale: means[0] - means[1]
       )
       return cue
     }

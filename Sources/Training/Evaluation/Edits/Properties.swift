@@ -15,7 +15,7 @@ extension Edit {
           values: record.folds.map { record.values(of: edit, at: $0.positions) })
         return Cue(
           name: edit.property.rawValue, kind: .property, measures: [measure],
-          change: Cue.Change(step: step, action: "making images \(edit.comparatives.more), as in another class,"),
+          change: Cue.Change(steps: [step], action: "making images \(edit.comparatives.more), as in another class,"),
           canBeIgnored: true)
       }
     },

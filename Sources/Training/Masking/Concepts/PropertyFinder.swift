@@ -47,7 +47,7 @@ package struct PropertyFinder {
       // The very ends of a property are often broken images.
       let skipped = cue.change == nil ? 0 : sorted.count / 20
       let ends = [sorted, sorted.reversed()].map { $0.dropFirst(skipped).uniqued { patients[$0] }.prefix(2) }
-      let property = cue.change?.step.property
+      let property = cue.steps.first?.property
       let isFine = [.sharpness, .noise, .compression].contains(property?.property)
       for (indices, word) in zip(ends, [property?.comparatives.less, property?.comparatives.more]) {
         examples[cue.id, default: []] += indices.map {
@@ -55,7 +55,7 @@ package struct PropertyFinder {
             all[$0].fold.subset([all[$0].row]), isFine: isFine, label: word ?? cue.measures[0].texts[values[$0]] ?? "")
         }
       }
-      guard let step = cue.change?.step, let versions = Edit.named(step.edit)?.versions, !all.isEmpty else { continue }
+      guard let step = cue.steps.first, let versions = Edit.named(step.edit)?.versions, !all.isEmpty else { continue }
       let (fold, row) = all[ends[0].first ?? 0]
       var random = RandomGenerator(seed: 1)
       let pair = versions(step, fold.pixels(of: row, channels: fold.format.channels), fold.format, &random)
