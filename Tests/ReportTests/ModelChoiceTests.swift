@@ -125,6 +125,21 @@ import TrialResults
     report.checkFirstScreen()
   }
 
+  @Test(arguments: [true, false])
+  func `edit that an arm was trained on gives no verdict, but the arm must not fail it`(passes: Bool) {
+    var study = PatientStudy(.init(skills: [2, 2], hasMasks: false))
+    study.study.experiments[0].arms[1].mitigations = [MitigationSettings(.logitPairing)]
+    study.study.experiments[0].arms[1].mitigations[0].ignored = Ignored(["framing"])
+    for (index, record) in study.records.enumerated() {
+      let isRobust = (record.trial.arm.name == "arm1") == passes
+      let areCorrect = (0..<60).map { isRobust || $0 % 4 < 2 }
+      study.records[index].result?.test?.set(.framingAccuracy, areCorrect: areCorrect, of: Array(0..<60))
+    }
+    let report = study.report()
+    #expect(report.choice?.arm == (passes ? "arm1" : "arm0"))
+    #expect(report.differences[0].metric.quantity == .auroc && !report.verdicts.contains(.better))
+  }
+
   @Test func `retired arm is not used, and the finding speaks of the one that is`() {
     var study = PatientStudy(.init(skills: [2, 2, 5], hasMasks: false))
     for arm in 1...2 { study.study.experiments[0].arms[arm].mitigations[0].ignored = Ignored(["\(arm)"]) }

@@ -213,8 +213,7 @@ extension EndToEndTests {
       try sandbox.write(
         sandbox.text("study.yaml").replacing("folder: scans", with: data)
           + "min_validation_accuracy: 0\n", to: "study.yaml")
-      let screen = try run("run study.yaml --output output")
-      #expect(screen.contains("* baseline"), "\(screen) \(sandbox.text("output/results.csv"))")
+      #expect(try run("run study.yaml --output output").contains("* zoomed"))
       try FileManager.default.removeItem(at: sandbox.file("edits.json"))
       #expect(try run("status output").contains("* zoomed"))
     }
@@ -229,23 +228,22 @@ extension EndToEndTests {
       #expect(try value("auroc", of: "paired") > 0.85)
     }
 
-    @Test func `zooming stops after a third without a drop, and goes on for all arms once the framing is named`() throws
-    {
-      func zoomedImages() throws -> [[Int]] {
+    @Test func `edit without an effect stops after a third, and goes on for all arms once its cue is named`() throws {
+      func editedImages() throws -> [[Int]] {
         let file = try JSONSerialization.jsonObject(with: Data(contentsOf: sandbox.file("edits.json"))) as? NSDictionary
         let entries = try #require(file?["entries"] as? [String: [String: [String: Any]]])
         return try entries.values.map {
-          try #require(($0["versions"]?["framing edited"] as? NSDictionary)?["images"] as? [Int])
+          try #require(($0["versions"]?["compression edited"] as? NSDictionary)?["images"] as? [Int])
         }
       }
 
       try writeStudy(arms: "")
       try run("run study.yaml --output output")
-      #expect(try zoomedImages().map(\.count) == [11])
-      try writeStudy(arms: ", {name: zoomed, mitigation: {ignore: framing}}")
+      #expect(try editedImages().map(\.count) == [11])
+      try writeStudy(arms: ", {name: paired, mitigation: {ignore: compression}}")
       for _ in 0..<2 {
         try run("run study.yaml --output output")
-        #expect(try Set(zoomedImages()).map(\.count) == [31] && zoomedImages().count == 2)
+        #expect(try Set(editedImages()).map(\.count) == [31] && editedImages().count == 2)
       }
     }
 
