@@ -177,7 +177,7 @@ let results = group(
       name: "Report",
       dependencies: [
         "Attribution", "Conclusions", "Datasets", "Documents", "Evaluation", "Files", "Images", "Mitigations", "Models",
-        "Parallelism", "PixelProcessing", "Search", "Statistics", "Studies", "TrialResults",
+        "Parallelism", "Search", "Statistics", "Studies", "TrialResults",
       ]),
   ])
 

@@ -42,6 +42,12 @@ import Testing
     #expect(p[0] > 0.02 && p[1] < 1e-9)
   }
 
+  @Test func `slope is no more significant than the one that confirms it`() {
+    let (steady, noisy) = (Slope(2, halfWidth: 0.2), Slope(3, halfWidth: 6))
+    let both = steady.confirmed(by: noisy)
+    #expect(both.value == 2 && abs(both.p - noisy.p) < 1e-12 && steady.confirmed(by: steady).p == steady.p)
+  }
+
   /// The ends are the roots of (2 - 10 r)² = 1² + (3 r)², from `scipy.optimize.brentq`.
   @Test func `ratio has Fieller's interval, and none if the divisor may be 0`() throws {
     let interval = try #require(Slope(4, halfWidth: 2).times(0.5, over: Slope(10, halfWidth: 3))?.interval)

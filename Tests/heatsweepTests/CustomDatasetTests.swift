@@ -286,7 +286,7 @@ extension EndToEndTests {
         environment: ["HEATSWEEP_CACHE": cache.path])
       #expect(try coordinator.waitForExit() == 0, "\(coordinator.errors)")
       #expect(try worker.waitForExit() == 0, "\(worker.errors)")
-      #expect(worker.errors.matches(of: /downloading \d+ bytes/).count == 1, "\(worker.errors)")
+      #expect(worker.errors.matches(of: /downloading \d+ bytes of files/).count == 1, "\(worker.errors)")
       #expect(try FileManager.default.contentsOfDirectory(atPath: cache.path) == [])
       let digests = Set(try sandbox.results().values.map { $0["image_digest"] })
       #expect(try sandbox.results().count == 4 && digests.count == 1)

@@ -187,7 +187,7 @@ extension EndToEndTests {
       let results = try StudyDirectory(sandbox.output)
       #expect(results.study.experiments.map(\.arms.count) == [1, 2])
       let summary = try sandbox.summary()
-      #expect(summary.findings[0] == "shortcut" && summary.finding.contains("“framed”"), "\(summary.finding)")
+      #expect(summary.findings[0] == "follows" && summary.finding.contains("“framed”"), "\(summary.finding)")
       let test = try sandbox.start(["test", "output", "new/labels.csv"])
       #expect(try test.waitForExit() == 0 && test.errors.contains("3 of 30 images do not count: patients of the study"))
     }
@@ -225,7 +225,7 @@ extension EndToEndTests {
     }
 
     /// If no image contradicts the frame, nothing can show whether the model follows it.
-    @Test(arguments: [(8, "shortcut"), (1000, "confounded")])
+    @Test(arguments: [(8, "follows"), (1000, "confounded")])
     func `frame that reveals the class is on the first screen, until it is dismissed`(period: Int, finding: String)
       throws
     {

@@ -93,8 +93,9 @@ package struct Audit: Sendable {
     let missed = MissedClass.all(in: MeanConfusion(counted.outcomes), classes: format.classes)
     let following = Following(reliances)
     let cues = following.cues.isEmpty ? [] : [Finding.follows(following)]
-    let failures = (missed.isEmpty ? [] : [Finding.missedClasses(missed)]) + (following.isShown ? cues : [])
-    let doubts = following.isShown ? [] : cues
+    let misses = missed.isEmpty ? [] : [Finding.missedClasses(missed)]
+    let (followed, doubts) = following.isShown ? (cues, []) : ([], cues)
+    let failures = misses + followed
     let scores = ModelScores(counted.score(of: Metric(.balancedAccuracy)))
     // The swap test says nothing about a model that cannot classify the original images.
     guard testedClassCount == 1 || scores.isAboveChance(chance) else {
@@ -108,6 +109,9 @@ package struct Audit: Sendable {
       ] + doubts
     }
     let both: [Finding] = [.background(gap), .accuracy(accuracy, obstacle: nil)]
-    return start + failures + (gap.size > Drop.tolerance && !hasSpreadEvidence ? both : both.reversed()) + doubts
+    let isSuspect = gap.size > Drop.tolerance && !hasSpreadEvidence
+    // What lies outside the user's masks is a shortcut, while a cue may be a sign of the class.
+    guard !(isSuspect && gap.isLarge && region == .masks) else { return start + misses + both + cues }
+    return start + failures + (isSuspect ? both : both.reversed()) + doubts
   }
 }

@@ -3,7 +3,7 @@ import Foundation
 /// The least-squares slope of y on x within strata, for observations that may be correlated within clusters.
 package struct Slope: Sendable {
   package let value: Double
-  let standardError: Double
+  private var standardError: Double
   let degreesOfFreedom: Int
 
   /// The effective number of clusters that a slope needs. A few clusters with a rare x count as about that many.
@@ -54,6 +54,13 @@ package struct Slope: Sendable {
     self.value = value
     degreesOfFreedom = maxDegreesOfFreedom
     standardError = halfWidth / studentTQuantile(upperTail: significanceLevel / 2, degreesOfFreedom: degreesOfFreedom)
+  }
+
+  /// Returns this slope, but no more significant than another one that is at least as large.
+  package func confirmed(by other: Slope) -> Slope {
+    var slope = self
+    if value > 0, other.t > 0 { slope.standardError = max(standardError, value / other.t) }
+    return slope
   }
 
   /// The value in standard errors.

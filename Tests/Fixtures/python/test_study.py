@@ -282,6 +282,11 @@ class StudyTests(unittest.TestCase):
         for message, expected in cases.items():
             self.assertEqual(Wording("run")(message), expected)
 
+    def test_cues_have_a_row_per_arm_and_cue(self):
+        self.assertIn("framing", list(results.cues.cue))
+        self.assertEqual(results.cues.follows.dtype, "boolean")
+        self.assertFalse(results.cues.duplicated(["experiment", "arm", "cue"]).any())
+
     def test_columns_have_one_type_in_all_data_frames(self):
         predicted = results.predict(TABLE.assign(image=list(IMAGES), mask=list(MASKS))[:4], heatmaps=True)
         checked = heatsweep.check(study(DATA)).images

@@ -97,7 +97,8 @@ extension EndToEndTests {
     @Test func `classes are in torchvision's order, whichever is positive`() throws {
       try writeDarkAndBright(["abnormal", "normal"])
       let (output, errors) = try test()
-      #expect(output.hasPrefix("On “photos”, balanced accuracy is 100 %"), "\(output)")
+      #expect(output.hasPrefix("The model follows the brightness."), "\(output)")
+      #expect(output.contains("On “photos”, balanced accuracy is 100 %"), "\(output)")
       #expect(output.contains(/sensitivity \(abnormal\) +1\.000/), "\(output)")
       let line = """
         mine.onnx: assuming outputs in the order abnormal, normal (--classes); ImageNet normalization \
@@ -164,7 +165,7 @@ extension EndToEndTests {
       try writeNetwork(kernel: kernel([1]), threshold: Float(threshold))
       let output = try test().output.replacing("'", with: "")
       #expect(output.hasPrefix("The model probably needs --preprocessing \(option): it then gets 100 %"), "\(output)")
-      #expect(try test("--preprocessing", option).output.hasPrefix("On “photos”, balanced accuracy is 100 %"))
+      #expect(try test("--preprocessing", option).output.contains("On “photos”, balanced accuracy is 100 %"))
     }
 
     @Test func `guessed activation is reported even if the first arm sets its loss`() throws {
@@ -211,8 +212,8 @@ extension EndToEndTests {
       #expect(title.hasPrefix("The model relies on the background") == readsBackground, "\(title)")
       #expect(run.output.contains("is not shown to rely") != readsBackground, "\(run.output)")
       let sections = page.matches(of: /<section id="(\w+)"/).map { String($0.1) }
-      #expect(sections == ["concepts", "confusion", "heatmaps", "swap", "notes", "next"])
-      #expect(page.contains(readsBackground ? "heatsweep run FOLDER" : "the missing tests"))
+      #expect(sections == ["cues", "confusion", "heatmaps", "swap", "notes", "next"])
+      #expect(page.contains(readsBackground ? "with masks of what matters" : "if they show an artifact"))
       #expect(page.contains("The search for concepts (which needs DINOv2) has not run."))
     }
   }

@@ -107,7 +107,7 @@ package struct ColumnScreening: Codable, Sendable, Equatable {
     screening.group = try named.map { try name($0, in: "group") } ?? columns.first { $0.kind == .group }?.name
     let edited = EditableProperty.allCases.map(\.rawValue) + ["framing"]
     let dismissed = try settings.dismissedColumns.filter {
-      !isAbsentProperty($0) && (names.contains($0) || !edited.contains($0))
+      !isAbsentProperty($0) && ((try? name($0, in: "")) != nil || !edited.contains($0))
     }.map {
       try name($0, in: "not_shortcuts")
     }

@@ -93,12 +93,14 @@ struct CueTester {
     let pairs = outcomes.map { both in both.map { Responses($0, usesLogits: usesLogits) } }
     let known = change.steps[0].classes
     let sides = (known.isEmpty ? Set(pairs[0][0].classes).sorted().map { [$0] } : [known]).map { side in
-      let shifts = pairs.map { (pair: $0, slope: $0[0].shift(of: side, to: $0[1])) }
-      return (classes: side, weakest: shifts.min { $0.slope?.value ?? -.infinity < $1.slope?.value ?? -.infinity })
+      let shifts = pairs.map { $0[0].shift(of: side, to: $0[1]) }
+      let weakest = shifts.indices.min { shifts[$0]?.value ?? -.infinity < shifts[$1]?.value ?? -.infinity } ?? 0
+      let slope = shifts.compactMap(\.self).reduce(shifts[weakest]) { $0?.confirmed(by: $1) }
+      return (classes: side, pair: pairs[weakest], slope: slope)
     }
-    return test(.edit, sides.map { ($0.classes, change.scale, $0.weakest?.slope) }, usesLogits: usesLogits) { index in
-      let (side, weakest) = sides[index]
-      return (weakest?.pair[0].accuracy(besides: side), weakest?.pair[1].accuracy(besides: side))
-    }
+    return test(.edit, sides.map { ($0.classes, change.scale, $0.slope) }, usesLogits: usesLogits) { index in
+      let (side, pair, _) = sides[index]
+      return (pair[0].accuracy(besides: side), pair[1].accuracy(besides: side))
+}
   }
 }

@@ -143,11 +143,12 @@ package struct ExperimentAnalysis: Sendable {
     return (0..<(source.foldCount ?? 1)).map { byFold[$0, default: []].compactMap { arm.tested($0) } }
   }
 
-  /// The names of the image properties that predict the class with almost no exceptions. The list is empty if a region,
-  /// a property or a column is followed, which is the more informative finding.
+  /// The names of the image properties that predict the class with almost no exceptions, unless they are followed. The
+  /// list is empty if a region or a column is followed, which is the more informative finding.
   package var confoundedProperties: [String] {
-    guard shortcut == nil, followedCues.allSatisfy({ $0.kind == .concept }) else { return [] }
+    guard shortcut == nil, followedCues.allSatisfy({ $0.change != nil }) else { return [] }
     return columns.map(\.column).filter { $0.kind == .property && $0.isNamed && !$0.isContradicted }.map(\.name)
+      .filter { !followedCues.map(\.name).contains($0) }
   }
 
   // MARK: The choice of the model

@@ -74,7 +74,7 @@ package struct DatasetRecord: Codable, Sendable, Equatable {
       let values = folds.compactMap { $0.column(column)?.indices }
       if values.count == folds.count { known.columns.append(.init(column, values: values)) }
     }
-    return known.all(hasEdits: hasEdits)
+    return known.all(hasEdits: hasEdits, group: screening.group)
   }
 
   private enum CodingKeys: CodingKey {

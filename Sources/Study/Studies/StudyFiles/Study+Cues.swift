@@ -28,16 +28,18 @@ extension Study {
   /// - Parameter found: the cues of each experiment, by its name.
   /// - Throws: `HeatsweepError` if a cue is unknown or cannot be ignored, and the errors of reading the images.
   package func resolvingCues(_ found: [String: FoundCues], datasets: DatasetStore) throws -> Study {
+    var adjustable: [String: [String]] = [:]
+    for experiment in experiments where ignoredCues.contains(where: { !$0.columns.isEmpty }) {
+      let columns = try experiment.source.customDataset?.load(from: datasets).summary.screening.columns ?? []
+      adjustable[experiment.baseName, default: []] += columns.filter(\.isContradictedInTraining).map(\.name)
+    }
     func resolved(_ original: Experiment) throws -> Experiment {
       guard let dataset = try original.source.customDataset?.load(from: datasets), let cues = found[original.name]
       else {
         return original
       }
       let named = original.alternatives.flatMap(\.mitigations).compactMap(\.ignored).uniqued(by: \.names)
-      let labels = try experiments.filter { $0.baseName == original.baseName && !named.flatMap(\.columns).isEmpty }
-        .compactMap { try $0.source.customDataset?.load(from: datasets).summary.screening.columns }
-      let adjustable = labels.joined().filter(\.isContradictedInTraining).map(\.name)
-      let all = try named.map { try $0.resolved(among: cues, of: dataset, in: original, adjustable: adjustable) }
+      let all = try named.map { try $0.resolved(among: cues, of: dataset, in: original, adjustable: adjustable[original.baseName] ?? []) }
       var experiment = original
       for index in experiment.arms.indices {
         experiment.arms[index].updateAlternatives { arm in

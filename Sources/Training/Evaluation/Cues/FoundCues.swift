@@ -27,12 +27,17 @@ package struct FoundCues: Sendable, Equatable {
 
   /// Returns the cues of all edits, and the columns. A column that measures an edited property gives way to it, since
   /// it mixes several, such as sharpness and noise.
-  /// - Parameter hasEdits: whether the images are edited at all.
-  package func all(hasEdits: Bool) -> [Cue] {
+  /// - Parameters:
+  ///   - hasEdits: whether the images are edited at all.
+  ///   - group: the name of the column whose values count in any case.
+  package func all(hasEdits: Bool, group: String? = nil) -> [Cue] {
     var cues = hasEdits ? Edit.all.flatMap { $0.cues?(self) ?? [] } : []
     for (column, values) in columns.map({ ($0.screened, $0.values) }) {
       let kind: Cue.Kind = column.kind == .property ? .property : .column
-      guard !cues.contains(where: { $0.name == column.name && $0.kind == kind }) else { continue }
+      if let index = cues.firstIndex(where: { $0.name == column.name && $0.kind == kind }) {
+        if column.name == group { cues[index].measures += column.measures(of: values) }
+        continue
+      }
       // `--ignore` gives some words another meaning.
       let isPlain = Ignored([column.name])?.columns == [column.name] && !["border", "none"].contains(column.name)
       let canBeIgnored = hasEdits && column.isContradictedInTraining && isPlain && !column.name.contains(",")

@@ -27,24 +27,26 @@ extension Edit {
       let sample = Array(all[step.stage.positions(among: all.count, budget: budget)])
       guard !sample.isEmpty else { return EditResult() }
       context.willEvaluate("edited test images")
-      let originals = sample.map { images.pixels(of: $0, channels: images.format.channels) }
-      let pairs = zip(sample, originals).map { image, pixels in
+      let pairs = sample.map { image in
         var random = RandomGenerator(seed: RandomGenerator.derive(seed, "\(image)"))
-        return versions(step, pixels, images.format, &random)
+        let original = images.pixels(of: image, channels: images.format.channels)
+        let pair = versions(step, original, images.format, &random)
+        return [pair.control, pair.edited].map { pixels -> ImageDataset? in
+          pixels == original ? nil : images.subset([image]).replacingImage(pixels: pixels, mask: images.mask(of: image))
+        }
       }
-      func predictions(for pixels: [[Float]]) throws -> EditedPredictions {
-        if pixels == originals, let logits = context.logits, sample.allSatisfy({ $0 < logits.imageCount }) {
+      /// - Parameter changed: `nil` for an image that is as it was.
+      func predictions(for changed: [ImageDataset?]) throws -> EditedPredictions {
+        if changed.allSatisfy({ $0 == nil }), let logits = context.logits, sample.allSatisfy({ $0 < logits.imageCount }) {
           return EditedPredictions(
             images: sample, classes: sample.map { context.predictedClasses[$0] },
             logits: ClassLogits(sample.flatMap { logits[$0] }, classCount: logits.classCount))
         }
-        let decisions = try context.classifier.decisions(count: sample.count) {
-          images.subset([sample[$0]]).replacingImage(pixels: pixels[$0], mask: images.mask(of: sample[$0]))
-        }
+        let decisions = try context.classifier.decisions(count: sample.count) { changed[$0] ?? images.subset([sample[$0]]) }
         return EditedPredictions(decisions, images: sample)
       }
-      let control = try predictions(for: pairs.map(\.control))
-      var edited = try predictions(for: pairs.map(\.edited))
+      let control = try predictions(for: pairs.map(\.[0]))
+      var edited = try predictions(for: pairs.map(\.[1]))
       edited.flips = zip(control.classes, edited.classes).map(!=)
       return EditResult(versions: [step.control: control, step.name: edited])
     }

@@ -26,7 +26,10 @@ extension Edit {
 extension Quantity {
   package static let framingAccuracy = Quantity(
     "framing_accuracy", title: "Framing accuracy",
-    definition: "balanced accuracy on a sample of the test images after zooming out by an eighth, with mirrored edges",
+    definition: """
+      balanced accuracy on a sample of the test images after zooming out by an eighth, with mirrored edges; version \
+      5.0 has stored the worse of zooming in, and out into a black frame
+      """,
     requirement: .ownImages, version: "framing", score: \.balancedAccuracy)
 
   package static let framingFlipRate = Quantity(
