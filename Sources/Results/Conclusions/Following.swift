@@ -46,8 +46,10 @@ package struct Following: Encodable, Sendable, Equatable {
     let large = reliances.filter(\.isLarge)
     // Uncertain cues push out neither the first one that is followed, nor one that the user has named.
     let followed = large.filter(\.isFollowed)
-    let kept = (Array(followed.prefix(1)) + followed.filter { named?.contains($0.cue.name) == true } + large).map(\.cue.id)
-      .uniqued().prefix(Self.maxCount)
+    let kept = (Array(followed.prefix(1)) + followed.filter { named?.contains($0.cue.name) == true } + large).map(
+      \.cue.id
+    )
+    .uniqued().prefix(Self.maxCount)
     let shown = large.filter { kept.contains($0.cue.id) }
     self.experiment = experiment
     self.arm = arm

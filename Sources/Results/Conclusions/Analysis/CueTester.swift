@@ -101,6 +101,6 @@ struct CueTester {
     return test(.edit, sides.map { ($0.classes, change.scale, $0.slope) }, usesLogits: usesLogits) { index in
       let (side, pair, _) = sides[index]
       return (pair[0].accuracy(besides: side), pair[1].accuracy(besides: side))
-}
+    }
   }
 }

@@ -39,7 +39,9 @@ extension Study {
         return original
       }
       let named = original.alternatives.flatMap(\.mitigations).compactMap(\.ignored).uniqued(by: \.names)
-      let all = try named.map { try $0.resolved(among: cues, of: dataset, in: original, adjustable: adjustable[original.baseName] ?? []) }
+      let all = try named.map {
+        try $0.resolved(among: cues, of: dataset, in: original, adjustable: adjustable[original.baseName] ?? [])
+      }
       var experiment = original
       for index in experiment.arms.indices {
         experiment.arms[index].updateAlternatives { arm in

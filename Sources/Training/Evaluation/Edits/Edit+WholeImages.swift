@@ -37,12 +37,15 @@ extension Edit {
       }
       /// - Parameter changed: `nil` for an image that is as it was.
       func predictions(for changed: [ImageDataset?]) throws -> EditedPredictions {
-        if changed.allSatisfy({ $0 == nil }), let logits = context.logits, sample.allSatisfy({ $0 < logits.imageCount }) {
+        if changed.allSatisfy({ $0 == nil }), let logits = context.logits, sample.allSatisfy({ $0 < logits.imageCount })
+        {
           return EditedPredictions(
             images: sample, classes: sample.map { context.predictedClasses[$0] },
             logits: ClassLogits(sample.flatMap { logits[$0] }, classCount: logits.classCount))
         }
-        let decisions = try context.classifier.decisions(count: sample.count) { changed[$0] ?? images.subset([sample[$0]]) }
+        let decisions = try context.classifier.decisions(count: sample.count) {
+          changed[$0] ?? images.subset([sample[$0]])
+        }
         return EditedPredictions(decisions, images: sample)
       }
       let control = try predictions(for: pairs.map(\.[0]))
