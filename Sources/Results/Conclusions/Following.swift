@@ -30,7 +30,7 @@ package struct Following: Encodable, Sendable, Equatable {
   package let experiment: String
   package let arm: String
 
-  /// The largest cues, which include one that is followed if any is. Only a model that ignores cues can have none.
+  /// Up to three large cues, with a followed one if there is any. Only a model that ignores cues can have none.
   package let cues: [Item]
 
   /// The number of further large cues.
@@ -44,12 +44,14 @@ package struct Following: Encodable, Sendable, Equatable {
     in experiment: String = ""
   ) {
     let large = reliances.filter(\.isLarge)
-    // Uncertain cues push out neither the first one that is followed, nor one that the user has named.
+    // Of the followed cues, the first one stays, and so do those that the user has named or that mislead in the test.
     let followed = large.filter(\.isFollowed)
-    let kept = (Array(followed.prefix(1)) + followed.filter { named?.contains($0.cue.name) == true } + large).map(
-      \.cue.id
-    )
-    .uniqued().prefix(Self.maxCount)
+    let kept =
+      (Array(followed.prefix(1)) + followed.filter { $0.isReversed || named?.contains($0.cue.name) == true } + large)
+      .map(
+        \.cue.id
+      )
+      .uniqued().prefix(Self.maxCount)
     let shown = large.filter { kept.contains($0.cue.id) }
     self.experiment = experiment
     self.arm = arm
@@ -93,15 +95,7 @@ extension ExperimentAnalysis {
 
   /// Whether the chosen arm follows a cue that goes with other classes in the study's own test images.
   var isMisledByCue: Bool {
-    let classes = testsByFold(of: chosenArm).map { $0.first?.outcomes.trueClasses ?? [] }
-    let measures = reliances[chosenArm.name, default: []].filter(\.isFollowed).compactMap(\.cue.measures.first)
-    return measures.contains { measure in
-      let known = zip(measure.values, classes).flatMap(zip).filter { !$0.0.isNaN }
-      let means = [true, false].compactMap { isOwn in
-        known.filter { measure.classes.contains($0.1) == isOwn }.map(\.0).mean
-      }
-      return means.count == 2 && means[0] < means[1]
-    }
+    reliances[chosenArm.name, default: []].contains { $0.isFollowed && $0.isReversed }
   }
 }
 

@@ -70,13 +70,25 @@ struct CueTester {
     return tests.filter(\.isFollowed).max { $0.fraction.value < $1.fraction.value } ?? tests.first
   }
 
+  /// Returns the value of each row; NaN if it is unknown.
+  private func values(of measure: Cue.Measure, for responses: Responses) -> [Double] {
+    zip(responses.folds, responses.images).map { fold, image in
+      fold < measure.values.count && image < measure.values[fold].count ? measure.values[fold][image] : .nan
+    }
+  }
+
+  func isReversed(_ cue: Cue) -> Bool {
+    guard let responses = unedited[hasLogits], let measure = cue.measures.first else { return false }
+    let known = zip(values(of: measure, for: responses), responses.classes).filter { !$0.0.isNaN }
+    let means = [true, false].compactMap { isOwn in
+      known.filter { measure.classes.contains($0.1) == isOwn }.map(\.0).mean
+    }
+    return means.count == 2 && means[0] < means[1]
+  }
+
   func real(_ cue: Cue) -> Reliance.Test? {
     guard let responses = unedited[hasLogits] else { return nil }
-    let values = cue.measures.map { measure in
-      zip(responses.folds, responses.images).map { fold, image in
-        fold < measure.values.count && image < measure.values[fold].count ? measure.values[fold][image] : .nan
-      }
-    }
+    let values = cue.measures.map { self.values(of: $0, for: responses) }
     let sides = zip(cue.measures, values).map { ($0.classes, $0.difference, responses.slope(of: $0.classes, on: $1)) }
     return test(.association, sides, usesLogits: hasLogits) { side in
       let both = responses.accuracies(by: zip(values[side], responses.classes).map(cue.measures[side].agrees))

@@ -138,7 +138,7 @@ package struct ExperimentAnalysis: Sendable {
     }
   }
 
-  func testsByFold(of arm: ArmAnalysis) -> [[ModelTest]] {
+  private func testsByFold(of arm: ArmAnalysis) -> [[ModelTest]] {
     let byFold = Dictionary(grouping: arm.included) { $0.trial.fold ?? 0 }
     return (0..<(source.foldCount ?? 1)).map { byFold[$0, default: []].compactMap { arm.tested($0) } }
   }

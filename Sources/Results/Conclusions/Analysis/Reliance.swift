@@ -39,6 +39,9 @@ package struct Reliance: Sendable {
   /// The test on edited images; `nil` likewise.
   package let edited: Test?
 
+  /// Whether the cue goes with other classes in the test images than in the training images.
+  package let isReversed: Bool
+
   /// The test with the larger fraction, among those that show reliance if any does.
   package var deciding: Test? {
     [real, edited].compactMap(\.self).max {
@@ -65,7 +68,9 @@ extension [Reliance] {
   ///   - validationAccuracy: their balanced accuracy on validation images, unless the test images are like these.
   init(on cues: [Cue], folds: [[ModelTest]], validationAccuracy: Estimate? = nil, labelCount: Int = 1) {
     let tester = CueTester(cues, folds: folds, validationAccuracy: validationAccuracy, labelCount: labelCount)
-    let all = cues.map { Reliance(cue: $0, real: tester.real($0), edited: tester.edited($0)) }
+    let all = cues.map {
+      Reliance(cue: $0, real: tester.real($0), edited: tester.edited($0), isReversed: tester.isReversed($0))
+    }
     self = all.sorted { $0.deciding?.fraction.value ?? -.infinity > $1.deciding?.fraction.value ?? -.infinity }
   }
 }

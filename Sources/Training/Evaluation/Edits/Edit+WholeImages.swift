@@ -35,21 +35,20 @@ extension Edit {
           pixels == original ? nil : images.subset([image]).replacingImage(pixels: pixels, mask: images.mask(of: image))
         }
       }
-      /// - Parameter changed: `nil` for an image that is as it was.
-      func predictions(for changed: [ImageDataset?]) throws -> EditedPredictions {
-        if changed.allSatisfy({ $0 == nil }), let logits = context.logits, sample.allSatisfy({ $0 < logits.imageCount })
-        {
-          return EditedPredictions(
-            images: sample, classes: sample.map { context.predictedClasses[$0] },
-            logits: ClassLogits(sample.flatMap { logits[$0] }, classCount: logits.classCount))
+      // Both versions go into one batch, which is faster. An image that is as it was needs no pass.
+      let isKnown = sample.allSatisfy { $0 < context.logits?.imageCount ?? 0 }
+      let passed = [0, 1].filter { version in !isKnown || pairs.contains { $0[version] != nil } }
+      let inputs = passed.flatMap { version in zip(pairs, sample).map { $0[version] ?? images.subset([$1]) } }
+      let decisions = try context.classifier.decisions(count: inputs.count) { inputs[$0] }
+      func predictions(of version: Int) -> EditedPredictions {
+        guard let start = passed.firstIndex(of: version).map({ $0 * sample.count }) else {
+          let logits = context.logits.map { all in ClassLogits(sample.flatMap { all[$0] }, classCount: all.classCount) }
+          return EditedPredictions(images: sample, classes: sample.map { context.predictedClasses[$0] }, logits: logits)
         }
-        let decisions = try context.classifier.decisions(count: sample.count) {
-          changed[$0] ?? images.subset([sample[$0]])
-        }
-        return EditedPredictions(decisions, images: sample)
+        return EditedPredictions(Array(decisions[start..<start + sample.count]), images: sample)
       }
-      let control = try predictions(for: pairs.map(\.[0]))
-      var edited = try predictions(for: pairs.map(\.[1]))
+      let control = predictions(of: 0)
+      var edited = predictions(of: 1)
       edited.flips = zip(control.classes, edited.classes).map(!=)
       return EditResult(versions: [step.control: control, step.name: edited])
     }
