@@ -124,6 +124,14 @@ import Testing
     #expect(reports.contains { $0.findingKinds.contains(.follows) })
   }
 
+  @Test func `misleading accuracy counts its patients even if a fold has none`() {
+    var design = NullDesign()
+    (design.patientCounts, design.hasFolds, design.signal) = (Array(repeating: [3, 3], count: 12), true, 2)
+    let verdicts = (1...5).map { NullStudy(design, seed: $0, conceptEffect: 1, ignored: Ignored(["1"])).report }
+      .flatMap(\.task.verdicts).filter { $0.metric.quantity == .misleading }
+    #expect(!verdicts.isEmpty && verdicts.allSatisfy { $0.test?.patientVariance != nil })
+  }
+
   @Test func `next step has a placeholder, and says that ignoring can do harm`() {
     var design = NullDesign()
     design.patientCounts = Array(repeating: [100, 100], count: 3)

@@ -7,9 +7,10 @@ extension Following {
   /// - Parameter example: returns a sentence with two groups of images that a column tells apart, if there are any.
   func sentences(about model: String, example: (_ column: String) -> String? = { _ in nil }) -> [String] {
     guard !cues.isEmpty else { return ["\(model) is not shown to follow any cue."] }
-    let objects = cues.map {
-      (isShown && !$0.test.isFollowed ? "perhaps " : "") + $0.kind.title(of: $0.cue)
-        + ($0.isNamed ? " (named as a shortcut)" : "")
+    let objects = cues.map { item in
+      let notes = [item.isNamed ? "named as a shortcut" : nil, isShown && !item.test.isFollowed ? "uncertain" : nil]
+        .compactMap(\.self)
+      return item.kind.title(of: item.cue) + (notes.isEmpty ? "" : " (\(notes.joined(separator: "; ")))")
     }
     let isStill = isIgnoring && cues.contains { $0.isNamed && $0.test.isFollowed }
     let claim = isStill ? "still follows" : isShown ? "follows" : "may follow"

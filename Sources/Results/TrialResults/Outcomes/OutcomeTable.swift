@@ -96,8 +96,10 @@ package struct OutcomeTable: Sendable {
     var start = 0
     for (trial, outcomes) in folds {
       let share = score.share(of: start..<start + outcomes.count, foldCount: folds.count)
+      // Without any weight, a fold that has none of the images would pass for one with unknown patients.
+      let patients = outcomes.count > 0 ? outcomes.patients : [0]
       pooled[quantity, default: [:]][trial] = Pooled(
-        value: score.value, imageCount: score.weights.count { $0 > 0 }, share: share.clustered(by: outcomes.patients))
+        value: score.value, imageCount: score.weights.count { $0 > 0 }, share: share.clustered(by: patients))
       start += outcomes.count
     }
   }
