@@ -107,7 +107,7 @@ import Testing
       let isFollowed = experiment.reliances[reference.name]?.contains { $0.cue.name == "concept_1" && $0.isFollowed }
       return isFollowed == true
     }
-    print("power at the effect \(effect): \(100 * found / count) %, and \(earlierCount / 3) % in version 5.0")
+    print("power at the effect \(effect): \(found) of \(count), and \(earlierCount) of 300 in version 5.0")
     // The smaller sample may be below by a standard error.
     #expect(found * 300 > (earlierCount - (isThorough ? 0 : 19)) * count)
   }
