@@ -44,8 +44,12 @@ private struct PropertyFitter {
   private var crops: [Int: (pixels: [Float], measures: PropertyMeasures)] = [:]
 
   init(_ images: ImageDataset, measures: [PropertyMeasures], seed: UInt64) {
-    (self.images, self.measures, self.seed, format) = (images, measures, seed, images.format)
-    (format.height, format.width) = (min(format.height, Self.maxSide), min(format.width, Self.maxSide))
+    self.images = images
+    self.measures = measures
+    self.seed = seed
+    format = images.format
+    format.height = min(format.height, Self.maxSide)
+    format.width = min(format.width, Self.maxSide)
   }
 
   /// Returns the weights of a property's own measure, which rises with a positive amount of its edit.
