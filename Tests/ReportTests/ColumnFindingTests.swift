@@ -3,6 +3,7 @@ import DatasetSources
 import Datasets
 import Foundation
 import Images
+import Mitigations
 import Report
 import Statistics
 import Studies
@@ -47,6 +48,17 @@ import TrialResults
     #expect(abs(report.task.verdicts[0].gain - gain) < (foldCount == nil ? 0.01 : 1e-9))
     #expect(report.findingKinds == [.follows, .comparison] && report.verdicts == [.better])
     #expect(report.choice?.arm == "arm1" && report.nextStep == .testExternally)
+  }
+
+  @Test func `smallest cue is among the three if the user has named it, or else if it misleads`() throws {
+    var study = PatientStudy(Self.shape())
+    for name in ["B", "C", "D", "E"] { study.addColumn(name, value: PatientStudy.mark) }
+    var reliances = try #require(study.report().experiment.reliances["arm0"])
+    let names = reliances.map(\.cue.name)
+    for index in [2, 3] { reliances[index].isReversed = true }
+    #expect(Following(reliances).cues.map(\.cue) == [0, 2, 3].map { names[$0] })
+    let following = Following(reliances, named: Ignored([names[4]]), isIgnoring: true)
+    #expect(following.cues.map(\.cue) == [0, 2, 4].map { names[$0] } && following.otherCount == 2)
   }
 
   @Test func `page and summary have the effect of a column, and the accuracy of each group`() throws {

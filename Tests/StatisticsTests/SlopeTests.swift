@@ -1,4 +1,5 @@
 import Foundation
+import Randomness
 import Statistics
 import Testing
 
@@ -40,6 +41,18 @@ import Testing
       return Slope(x: x, y: x, strata: pairs, clusters: pairs)?.p ?? 1
     }
     #expect(p[0] > 0.02 && p[1] < 1e-9)
+  }
+
+  @Test func `first third of a sample bounds the slope of the whole in 95 % of the cases`() throws {
+    var random = RandomGenerator(seed: 1)
+    let exceeded = try (0..<4000).count { _ in
+      let changes = (0..<30).map { _ in (0..<12).reduce(-6) { sum, _ in sum + random.uniform() } }
+      let pairs = Array(0..<10) + Array(0..<10)
+      let y = [Double](repeating: 0, count: 10) + changes.prefix(10)
+      let first = try #require(Slope(x: (0..<20).map { Double($0 / 10) }, y: y, strata: pairs, clusters: pairs))
+      return changes.reduce(0, +) / 30 > first.predictedUpperBound
+    }
+    #expect((160...240).contains(exceeded))
   }
 
   @Test func `slope is no more significant than the one that confirms it`() {

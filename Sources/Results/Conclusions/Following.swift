@@ -39,19 +39,15 @@ package struct Following: Encodable, Sendable, Equatable {
   /// Whether the model is trained to ignore what the user has named.
   package let isIgnoring: Bool
 
-  init(
+  package init(
     _ reliances: [Reliance], named: Ignored? = nil, isIgnoring: Bool = false, arm: String = "",
     in experiment: String = ""
   ) {
     let large = reliances.filter(\.isLarge)
-    // Of the followed cues, the first one stays, and so do those that the user has named or that mislead in the test.
+    // Of the followed cues, the first one stays, then those that the user has named, and those that mislead in the test.
     let followed = large.filter(\.isFollowed)
-    let kept =
-      (Array(followed.prefix(1)) + followed.filter { $0.isReversed || named?.contains($0.cue.name) == true } + large)
-      .map(
-        \.cue.id
-      )
-      .uniqued().prefix(Self.maxCount)
+    let preferred = followed.prefix(1) + followed.filter { named?.contains($0.cue.name) == true }
+    let kept = (preferred + followed.filter(\.isReversed) + large).map(\.cue.id).uniqued().prefix(Self.maxCount)
     let shown = large.filter { kept.contains($0.cue.id) }
     self.experiment = experiment
     self.arm = arm

@@ -72,6 +72,12 @@ package struct Slope: Sendable {
   /// The lower end of the 95 % interval.
   package var lowerBound: Double { value - halfWidth }
 
+  /// The value that the slope will exceed with a probability of 5 % once its sample is three times as large.
+  package var predictedUpperBound: Double {
+    let quantile = studentTQuantile(upperTail: significanceLevel, degreesOfFreedom: degreesOfFreedom)
+    return value + quantile * standardError * (2.0 / 3).squareRoot()
+  }
+
   private var halfWidth: Double {
     standardError * studentTQuantile(upperTail: significanceLevel / 2, degreesOfFreedom: degreesOfFreedom)
   }

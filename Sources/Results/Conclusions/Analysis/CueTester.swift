@@ -51,7 +51,7 @@ struct CueTester {
     return gaps.compactMap(\.self).max { $0.lowerBound < $1.lowerBound }
   }
 
-  /// Returns the largest of some tests that shows reliance, or else the clearest one.
+  /// Returns the largest of some tests that shows reliance, or else the clearest one, preferably a large one.
   private func test(
     _ evidence: Reliance.Test.Evidence, _ sides: [(classes: [Int], scale: Double, slope: Slope?)], usesLogits: Bool,
     accuracies: (_ side: Int) -> (Double?, Double?)
@@ -65,9 +65,11 @@ struct CueTester {
       let (before, after) = accuracies(index)
       return Reliance.Test(
         evidence: evidence, fraction: fraction, p: min(slope.p * Double(testCount * sides.count), 1),
-        accuracy: Drop(from: before.map { Estimate(value: $0) }, to: after.map { Estimate(value: $0) }))
+        accuracy: Drop(from: before.map { Estimate(value: $0) }, to: after.map { Estimate(value: $0) }),
+        reach: slope.predictedUpperBound * sides[index].scale / gap.value)
     }
-    return tests.filter(\.isFollowed).max { $0.fraction.value < $1.fraction.value } ?? tests.first
+    return tests.filter(\.isFollowed).max { $0.fraction.value < $1.fraction.value } ?? tests.first(where: \.isLarge)
+      ?? tests.first
   }
 
   /// Returns the value of each row; NaN if it is unknown.
@@ -83,7 +85,7 @@ struct CueTester {
     let means = [true, false].compactMap { isOwn in
       known.filter { measure.classes.contains($0.1) == isOwn }.map(\.0).mean
     }
-    return means.count == 2 && means[0] < means[1]
+    return means.count == 2 && means[1] - means[0] > measure.difference / 4
   }
 
   func real(_ cue: Cue) -> Reliance.Test? {

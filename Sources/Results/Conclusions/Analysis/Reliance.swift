@@ -27,6 +27,13 @@ package struct Reliance: Sendable {
     /// The accuracy where the cue agrees or with the control, and where it misleads; `nil` if either is unknown.
     package let accuracy: Drop?
 
+    /// How large the fraction may become with the rest of a sample, which does not change the gap.
+    let reach: Double
+
+    private enum CodingKeys: CodingKey {
+      case evidence, fraction, p, accuracy
+    }
+
     package var isLarge: Bool { fraction.value >= Reliance.minFraction }
     package var isFollowed: Bool { isLarge && p < significanceLevel }
   }
@@ -39,8 +46,8 @@ package struct Reliance: Sendable {
   /// The test on edited images; `nil` likewise.
   package let edited: Test?
 
-  /// Whether the cue goes with other classes in the test images than in the training images.
-  package let isReversed: Bool
+  /// Whether the cue clearly goes with other classes in the test images than in the training images.
+  package var isReversed: Bool
 
   /// The test with the larger fraction, among those that show reliance if any does.
   package var deciding: Test? {
@@ -57,7 +64,7 @@ package struct Reliance: Sendable {
   /// Whether more edited images could change the cue's fraction, or what it rests on.
   package var needsMoreEdits: Bool {
     let known = real?.isFollowed == true && edited?.isFollowed == true ? real?.fraction.value : nil
-    return edited?.fraction.interval?.upper ?? 0 > known ?? Self.minFraction
+    return edited?.reach ?? 0 > known ?? Self.minFraction
   }
 }
 
