@@ -93,6 +93,32 @@ final class ExportScriptTests {
     #expect(network.layers.last?.shape.sizes == [2])
   }
 
+  @Test(.enabled(if: Python.withModules("timm") != nil, "requires timm"))
+  func `checkpoint of timm gives its moving average and its normalization`() throws {
+    let export = try run(
+      "-c",
+      """
+      import argparse, runpy, sys, torch
+      library = torch.library.Library("torchvision", "FRAGMENT")
+      for operator in ("nms", "qnms"):
+          if not hasattr(torch.ops.torchvision, operator):
+              library.define(f"{operator}(Tensor dets, Tensor scores, float iou_threshold) -> Tensor")
+      import timm.utils
+      model = timm.create_model("resnet10t", num_classes=3)
+      average = timm.utils.ModelEmaV2(model)
+      average.module.fc.bias.data.fill_(7)
+      options = argparse.Namespace(model="resnet10t", img_size=32, mean=[0.25], std=None)
+      optimizer = torch.optim.SGD(model.parameters(), lr=0.1)
+      timm.utils.CheckpointSaver(model, optimizer, options, model_ema=average).save_checkpoint(0, metric=0.9)
+      sys.argv = [sys.argv[1], "timm:resnet10t", "--weights", "model_best.pth.tar", "net.onnx"]
+      runpy.run_path(sys.argv[0])
+      """, repositoryRoot.appending(path: "scripts/export-model").path)
+    try #require(export.status == 0, "\(export.errors)")
+    let properties = ONNXMetadata(try data("net.onnx")).properties
+    #expect(properties["mean"] == "[0.25, 0.25, 0.25]" && properties["input_size"] == "[3, 32, 32]")
+    #expect(try ImportedNetwork(onnx: data("net.onnx"), name: "net").weights["fc/bias"]?.array == [7, 7, 7])
+  }
+
   @Test(arguments: [
     (
       ["nowhere:model", "model.onnx"],

@@ -51,8 +51,8 @@ import Testing
     let error = #expect(throws: NetworkError.self) { try read("keras_several_outputs", classCount: 7) }
     #expect(
       error?.description
-        == "keras_several_outputs: no output has one value for each of 7 classes: `Identity:0` (4), "
-        + "`Identity_1:0` (3); export the right one as `logits`")
+        == "keras_several_outputs: no output has one value for each of 7 classes; name one of `Identity:0` (4), "
+        + "`Identity_1:0` (3)")
   }
 
   @Test func `file of Keras is answered with how to export it`() {

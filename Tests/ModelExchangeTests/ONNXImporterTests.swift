@@ -119,7 +119,7 @@ import Testing
     let images = TensorRecipe([3, 8, 8, 3], seed: 7).tensor
     let single = network.lastOutput(images, parameters)
     let activation: OutputActivation = isProbability ? .identity : .sigmoid
-    let found = softmax(outputs(of: try activation.logits(of: read), read.weights, for: images)).sliced(1..<2)
+    let found = softmax(outputs(of: try activation.logits(of: read).0, read.weights, for: images)).sliced(1..<2)
     #expect(relativeError(found.array, (isProbability ? single : sigmoid(single)).array.map(Double.init)) < 1e-5)
   }
 

@@ -58,6 +58,30 @@ import TrialTestKit
     #expect(normalization?.mean == [0] && normalization?.standardDeviation == [1])
   }
 
+  /// What the processors of transformers 5.27 make of the color (200, 120, 40).
+  @Test(arguments: [
+    (
+      #""image_mean": [0.485, 0.456, 0.406], "image_std": [0.47853944, 0.4732864, 0.47434163], "include_top": true"#,
+      [1.30705, 0.06513, -1.10728]
+    ),
+    (
+      #""image_mean": 0.5, "image_std": 0.25, "rescale_offset": true, "rescale_factor": 0.00784313725490196"#,
+      [0.27451, -2.23529, -4.7451]
+    ),
+    (
+      #""image_processor_type": "EfficientNetImageProcessor", "image_std": 0.25, "do_normalize": false"#,
+      [3.13726, 1.88235, 0.62745]
+    ),
+    (#""feature_extractor_type": "MobileViTFeatureExtractor", "size": 288"#, [0.15686, 0.47059, 0.78431]),
+    (#""do_flip_channel_order": false, "image_mean": 0.5, "image_std": 0.5"#, [0.78431, 0.47059, 0.15686]),
+  ]) func `processors of EfficientNet and MobileViT give their values`(fields: String, expected: [Double]) throws {
+    try Data("{\(fields)}".utf8).write(to: directory.appending(path: "preprocessor_config.json"))
+    var network = Network.compact
+    network.inputNormalization = try load(file.path).experiments[0].arms[0].inputNormalization
+    let found = network.normalized(Tensor([1, 1, 1, 3], [200, 120, 40].map { $0 / 127.5 - 1 }))
+    #expect(relativeError(found.array, expected) < 1e-4)
+  }
+
   @Test func `ONNX weights may differ in the number of classes, but not in the width of a layer`() throws {
     func onnx(width: Int, classes: [String]) throws -> Data {
       let layers = ["conv 3x3x\(width)", "pool", "global average", "dense \(classes.count)"]

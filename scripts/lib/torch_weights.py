@@ -1,12 +1,13 @@
 """Reads the tensors of PyTorch and safetensors files by name. Requires PyTorch."""
 
+import argparse
 import pathlib
 import pickle
 
 import torch
 
-# The entries of a checkpoint that contain the weights; others are the state of an optimizer, for example.
-WRAPPERS = ("state_dict", "model_state_dict", "model")
+# The entries of a checkpoint that contain the weights; others are the state of an optimizer, for example. As in timm, the moving average comes first.
+WRAPPERS = ("state_dict_ema", "state_dict", "model_state_dict", "model")
 
 
 def load(path):
@@ -15,6 +16,9 @@ def load(path):
         from safetensors.torch import load_file
 
         return load_file(path)
+    # timm stores the options of its training, and allows only their class. PyTorch before 2.4 cannot allow any.
+    if hasattr(torch.serialization, "add_safe_globals"):
+        torch.serialization.add_safe_globals([argparse.Namespace])
     try:
         return torch.load(path, map_location="cpu", weights_only=True)
     except pickle.UnpicklingError as error:

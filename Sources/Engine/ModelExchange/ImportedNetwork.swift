@@ -28,16 +28,25 @@ package struct ImportedNetwork {
   /// The rows and columns of the images that the file was exported for; `nil` if it has dynamic axes.
   package let fileSize: (rows: Int, columns: Int)?
 
+  /// The outputs that have one value per class. The network computes the first, unless another one is named.
+  package let fittingOutputs: [String]
+
+  /// The reason why the user must name the output; `nil` if only one fits.
+  package var outputDoubt: String? {
+    let names = fittingOutputs.map { $0.debugDescription }.joined(separator: ", ")
+    return fittingOutputs.count > 1 ? "each of the outputs \(names) could be that of the classes" : nil
+  }
+
   /// - Parameters:
   ///   - size: the rows and columns of the images; `nil` for those in the file.
   ///   - defaultSize: the size to use if the file does not state one either.
   ///   - classCount: selects one of several outputs; `nil` if it is unknown.
   package init(
     onnx data: Data, name: String, size: (rows: Int, columns: Int)?, defaultSize: (rows: Int, columns: Int)? = nil,
-    classCount: Int? = nil
+    classCount: Int? = nil, output: String? = nil
   ) throws {
     self = try Self.namingErrors(name) {
-      let file = try ONNXFile(data, classCount: classCount)
+      let file = try ONNXFile(data, classCount: classCount, output: output)
 
       func imported(shape: Shape?) throws -> Self {
         try Self(file, name: name, inputShape: shape, classCount: classCount)
@@ -65,9 +74,12 @@ package struct ImportedNetwork {
   }
 
   /// - Parameter inputShape: the shape of the images, rows x columns x channels; `nil` for the shape in the file.
-  package init(onnx data: Data, name: String, inputShape: Shape? = nil, classCount: Int? = nil) throws {
+  package init(onnx data: Data, name: String, inputShape: Shape? = nil, classCount: Int? = nil, output: String? = nil)
+    throws
+  {
     self = try Self.namingErrors(name) {
-      try Self(ONNXFile(data, classCount: classCount), name: name, inputShape: inputShape, classCount: classCount)
+      let file = try ONNXFile(data, classCount: classCount, output: output)
+      return try Self(file, name: name, inputShape: inputShape, classCount: classCount)
     }
   }
 
@@ -86,6 +98,7 @@ package struct ImportedNetwork {
     finalActivation = importer.finalActivation
     hasSingleOutput = pair != nil
     fileSize = file.imageSize
+    fittingOutputs = file.fittingOutputs
   }
 
   /// Whether the outputs look like probabilities although the file does not end with a softmax, as in an ensemble.

@@ -23,10 +23,16 @@ extension Network {
     // For more classes, a study replaces the last dense layer, which must be the one that gets all features.
     guard count ?? 2 == 2 else { return nil }
     var pair = self
-    try pair.add("output_pair", Dense(2))
-    weights["output_pair/kernel"] = Tensor([1, 2], [-0.5, 0.5])
-    weights["output_pair/bias"] = Tensor(repeating: 0, [2])
+    try pair.pair(output: 0, weights: &weights)
     return (pair, weights)
+  }
+
+  /// Adds a layer that makes the two outputs from one of the present ones.
+  mutating func pair(output: Int, weights: inout [String: Tensor]) throws {
+    let kernel = (0..<classCount).flatMap { row -> [Float] in row == output ? [-0.5, 0.5] : [0, 0] }
+    weights["output_pair/kernel"] = Tensor([classCount, 2], kernel)
+    weights["output_pair/bias"] = Tensor(repeating: 0, [2])
+    try add("output_pair", Dense(2))
   }
 
   /// Returns the network whose outputs are 1 - z and z instead, for a z that is a probability.

@@ -47,6 +47,9 @@ struct ONNXFile {
   /// The output with the logits or probabilities of the classes.
   private(set) var output = ""
 
+  /// The outputs that could be `output`, of which the first is, unless the user has named another.
+  private(set) var fittingOutputs: [String] = []
+
   /// The version of the standard operators.
   private(set) var opsetVersion = 1
 
@@ -68,8 +71,7 @@ struct ONNXFile {
     return sizes.count == 3 && sizes[2] < min(sizes[0], sizes[1])
   }
 
-  /// - Parameter classCount: selects one of several outputs; `nil` if it is unknown.
-  init(_ data: Data, classCount: Int? = nil) throws {
+  init(_ data: Data, classCount: Int?, output named: String?) throws {
     guard let model = try? Onnx_ModelProto(serializedBytes: data) else {
       throw NetworkError("expected an ONNX model: the file is corrupt or truncated")
     }
@@ -83,22 +85,34 @@ struct ONNXFile {
     // Some exporters also list the weights, or constants that no operator uses.
     let usedNames = Set(operators.flatMap(\.inputs))
     inputs = graph.input.map(Self.decodeValueInfo).filter { constants[$0.name] == nil && usedNames.contains($0.name) }
-    output = try Self.classOutput(among: graph.output.map(Self.decodeValueInfo), classCount: classCount)
+    let outputs = graph.output.map(Self.decodeValueInfo)
+    guard !outputs.isEmpty else { throw NetworkError("the model has no output") }
+    fittingOutputs = Self.outputs(among: outputs, fitting: classCount)
+    guard let chosen = named ?? fittingOutputs.first, outputs.contains(where: { $0.name == chosen }) else {
+      let wanted = named.map { "is named `\($0)`" } ?? "has one value for each of \(classCount ?? 0) classes"
+      let list = outputs.map { "`\($0.name)` (\(Self.valueCount(of: $0)))" }.joined(separator: ", ")
+      throw NetworkError("no output \(wanted); name one of \(list)")
+    }
+    output = chosen
   }
 
-  private static func classOutput(among outputs: [ValueInfo], classCount: Int?) throws -> String {
-    guard !outputs.isEmpty else { throw NetworkError("the model has no output") }
-    // An output without values per image is the index of a class.
-    let counts = outputs.map { $0.sizes.count < 2 ? 0 : $0.sizes.dropFirst().reduce(1, &*) }
-    let fitting = outputs.indices.filter { counts[$0] == classCount }.map { outputs[$0].name }
-    if let first = fitting.first, !fitting.contains("logits") { return first }
-    if outputs.contains(where: { $0.name == "logits" }) { return "logits" }
+  /// Returns 0 for an output without values per image, such as the index of a class.
+  private static func valueCount(of output: ValueInfo) -> Int {
+    output.sizes.count < 2 ? 0 : output.sizes.dropFirst().reduce(1, &*)
+  }
+
+  private static func outputs(among all: [ValueInfo], fitting classCount: Int?) -> [String] {
+    func names(withCount isFitting: (Int) -> Bool) -> [String] {
+      all.filter { isFitting(valueCount(of: $0)) }.map(\.name)
+    }
+
+    let exact = names { $0 == classCount }
+    // By this name, a file states which output it is about.
+    if all.contains(where: { $0.name == "logits" }), exact.isEmpty || exact.contains("logits") { return ["logits"] }
+    guard all.count > 1 else { return [all[0].name] }
+    guard let classCount else { return [names { $0 > 0 }, all.map(\.name)].first { !$0.isEmpty } ?? [] }
     // A single value is the probability of the second class.
-    if classCount == 2, let index = counts.firstIndex(of: 1) { return outputs[index].name }
-    guard outputs.count > 1, let classCount else { return outputs[0].name }
-    let list = zip(outputs, counts).map { "`\($0.name)` (\($1))" }.joined(separator: ", ")
-    throw NetworkError(
-      "no output has one value for each of \(classCount) classes: \(list); export the right one as `logits`")
+    return exact + names { classCount == 2 && $0 == 1 }
   }
 
   private static func isStandard(_ domain: String) -> Bool {

@@ -4,8 +4,11 @@ import Networks
 package enum OutputActivation: String, CaseIterable, Sendable {
   case softmax
 
-  /// A sigmoid of each output. The results are divided by their sum, since an image has a single class.
+  /// A sigmoid of each output. Several outputs are independent labels.
   case sigmoid
+
+  /// The sigmoids divided by their sum, for classes that exclude each other.
+  case normalizedSigmoid = "normalized_sigmoid"
 
   /// The outputs are probabilities already.
   case identity = "none"
@@ -15,21 +18,23 @@ package enum OutputActivation: String, CaseIterable, Sendable {
     switch self {
     case .softmax: []
     // log(sigmoid(x)) = -softplus(-x)
-    case .sigmoid: [.negative, .softplus, .negative]
+    case .sigmoid, .normalizedSigmoid: [.negative, .softplus, .negative]
     case .identity: [.clip(1e-30, .greatestFiniteMagnitude), .logarithm]
     }
   }
 
-  /// Returns a network whose outputs are logits, given one whose outputs need this activation.
-  package func logits(of imported: ImportedNetwork) throws -> Network {
-    var extended = imported.network
-    if imported.hasSingleOutput {
-      guard self == .identity else { return extended }
+  /// Returns a network whose outputs are logits, and its weights, given one whose outputs need this activation.
+  /// - Parameter label: the output that is to give the two logits of a label; `nil` for one logit per output.
+  package func logits(of imported: ImportedNetwork, label: Int? = nil) throws -> (Network, PretrainedWeights) {
+    var (extended, weights) = (imported.network, imported.weights)
+    if let label { try extended.pair(output: label, weights: &weights) }
+    if imported.hasSingleOutput || label != nil {
+      guard self == .identity else { return (extended, PretrainedWeights(weights)) }
       extended = try extended.complementingPairedOutput()
     }
     for (index, function) in steps.enumerated() {
       try extended.add("output_activation.\(index)", Activation(function))
     }
-    return extended
+    return (extended, PretrainedWeights(weights))
   }
 }

@@ -86,8 +86,11 @@ struct ONNXOptions: ParsableArguments {
   var preprocessing: String?
 
   @Option(
-    help: .value("name", "The output activation (default: softmax; for one output, sigmoid)."))
+    help: .value(
+      "name", "The output activation; sigmoid makes each output a label (default: softmax; for one output, sigmoid)."))
   var activation: OutputActivation?
+
+  @Option(help: .value("name", "The output to use, if the file has several that fit.")) var onnxOutput: String?
 
   func options() throws -> InferenceSettings.Options {
     var options = InferenceSettings.Options()
@@ -95,6 +98,7 @@ struct ONNXOptions: ParsableArguments {
     options.size = size
     options.normalization = try preprocessing.map { try InputNormalization(text: $0, name: "--preprocessing") }
     options.activation = activation
+    options.output = onnxOutput
     return options
   }
 }

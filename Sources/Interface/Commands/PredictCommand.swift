@@ -130,13 +130,12 @@ struct PredictCommand: ParsableCommand {
     let key =
       [digest, model.path, device.setting?.rawValue, device.python.path, selection.arm, selection.experiment]
       + selection.trial
-    if let loaded, digest != nil, loaded.key == key, try model.onnx.options().kinds.isEmpty {
+    if let loaded, digest != nil, loaded.key == key, try model.onnx.options().firstName == nil {
       return try classify(with: loaded.pipelines, on: loaded.device)
     }
     loaded = nil
     switch try model.read() {
-    case .file(let pipeline, _): return try classify(withFiles: [pipeline])
-    case .labels(let pipelines): return try classify(withFiles: pipelines)
+    case .files(let files): return try classify(withFiles: files.map(\.pipeline))
     case .study(let results):
       let ensembles = try selection.ensembles(in: results)
       if images.isEmpty, mask.isEmpty {

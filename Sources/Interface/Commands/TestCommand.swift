@@ -1,12 +1,12 @@
 import Application
 import ArgumentParser
+import DatasetSources
 import Datasets
 import Documents
 import Files
 import Foundation
 import Kernels
 import Launchers
-import Models
 import Processes
 import Report
 import Studies
@@ -61,23 +61,30 @@ struct TestCommand: ParsableCommand {
 
   func run() throws {
     Threads.setCount(AvailableCores.count)
-    switch try model.read(defaultClasses: dataset.classes()) {
-    case .file(let pipeline, let thirdParty): try testModelFile(pipeline, thirdParty: thirdParty)
-    case .labels:
-      throw HeatsweepError("\(model.path): to test all labels, name their study; or else one of these files")
-    case .study(let results): try testStudy(results)
+    do {
+      switch try model.read(defaultClasses: dataset.classes()) {
+      case .files(let files): try test(files)
+      case .study(let results): try testStudy(results)
+      }
+    } catch let error as DatasetError where error.suggestsLabels && model.path.lowercased().hasSuffix(".onnx") {
+      let fix = "If the network has an output per label, add --activation sigmoid, and their names with --classes"
+      throw DatasetError(error.location, "\(error.problem). \(fix)")
     }
   }
 
-  private func testModelFile(_ pipeline: Pipeline, thirdParty: ThirdPartyNetwork?) throws {
+  private func test(_ files: [ModelSource.File]) throws {
     guard hosts.path == nil else {
       throw HeatsweepError("\(model.path): --hosts is for the models of a study; name its directory")
     }
-    let audit = try ModelAudit(pipeline, thirdParty: thirdParty, path: model.path, on: dataset)
     let command = (["heatsweep"] + CommandLine.arguments.dropFirst().map(\.shellWord)).joined(separator: " ")
-    let (report, summary) = try device.request.infer { try audit.run(region: region, command: command) }
-    writeOutput(summary.joined(separator: "\n"))
-    writeOutput("\nreport: \(try report.write(to: audit.directory).relativePath)")
+    let tested = try ModelAudit.files(among: files, testedBy: dataset)
+    for (index, file) in tested.enumerated() {
+      if files.count > 1 { writeOutput("\(index > 0 ? "\n" : "")Label \(quoted(file.pipeline.classes[1]))") }
+      let audit = try ModelAudit(file, on: dataset)
+      let (report, summary) = try device.request.infer { try audit.run(region: region, command: command) }
+      writeOutput(summary.joined(separator: "\n"))
+      writeOutput("\nreport: \(try report.write(to: audit.directory).relativePath)")
+    }
   }
 
   private func testStudy(_ results: StudyDirectory) throws {

@@ -9,7 +9,7 @@ extension EndToEndTests {
   @Suite(.integration(if: python != nil, "needs Python with numpy, onnxruntime, onnxscript, Pillow and torch"))
   struct ExporterVariantTests {
     /// The number of endings for the newer exporter, which takes seconds for each file.
-    private static let dynamoCount = isThorough ? 8 : 2
+    private static let dynamoCount = isThorough ? 10 : 2
 
     /// Writes images and files, and prints for each file its options, and the probabilities of the last class.
     private static let script = """
@@ -40,8 +40,11 @@ extension EndToEndTests {
           "softmax": (3, lambda x: x.softmax(1), lambda x: x, []),
           "log_softmax": (3, lambda x: x.log_softmax(1), numpy.exp, []),
           "ensemble": (3, lambda x: (x.softmax(1) + (2 * x).softmax(1)) / 2, lambda x: x, []),
-          "sigmoids": (3, torch.sigmoid, normalized, []),
-          "logits_of_sigmoids": (3, lambda x: x, lambda x: normalized(sigmoid(x)), ["--activation", "sigmoid"]),
+          "sigmoids": (3, torch.sigmoid, lambda x: x, []),
+          "normalized": (3, torch.sigmoid, normalized, ["--activation", "normalized_sigmoid"]),
+          "logits_of_sigmoids": (3, lambda x: x, sigmoid, ["--activation", "sigmoid"]),
+          "mean_of_sigmoids": (3, lambda x: (x.sigmoid() + (2 * x).sigmoid()) / 2, lambda x: x,
+                               ["--activation", "none"]),
           "one_logit": (1, lambda x: x, sigmoid, []),
           "one_probability": (1, lambda x: torch.sigmoid(x).reshape(-1), lambda x: x[:, None], []),
       }
@@ -88,7 +91,7 @@ extension EndToEndTests {
       try #require(outcome.status == 0, "\(outcome.errors.suffix(2000))")
       let cases = try JSONDecoder().decode(
         [Case].self, from: Data(contentsOf: sandbox.root.appending(path: "cases.json")))
-      #expect(cases.count == 8 + Self.dynamoCount)
+      #expect(cases.count == 10 + Self.dynamoCount)
       for example in cases {
         let run = try sandbox.start(["predict"] + example.arguments + ["--output", "found.csv"])
         try #require(try run.waitForExit() == 0, "\(example.arguments): \(run.errors)")

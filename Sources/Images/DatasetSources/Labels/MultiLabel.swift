@@ -31,3 +31,8 @@ package enum MultiLabel {
     ["no \(label)", label]
   }
 }
+
+extension DatasetError {
+  /// Whether the error advises the field `labels`, since the images seem to have several.
+  package var suggestsLabels: Bool { problem.contains("`labels: ") }
+}

@@ -84,8 +84,12 @@ package struct Preprocessing: Codable, Sendable, Equatable {
   }
 
   /// Creates the preprocessing for a network of another program, about whose training images nothing is known.
-  package init(ofThirdPartyNetwork format: ImageFormat) {
-    var settings = DatasetSettings(source: .files(.folder("")))
+  /// - Parameter label: the one that is detected; `nil` if the classes exclude each other.
+  package init(ofThirdPartyNetwork format: ImageFormat, label: String? = nil) {
+    var layout = DatasetLayout.folder("")
+    if label != nil { layout.labelRule = .several(LabelPolicy()) }
+    var settings = DatasetSettings(source: .files(layout))
+    settings.label = label
     // Networks are usually trained on images as a viewer shows them, with all their padding.
     settings.rules = PreparationRules(region: .nowhere, usualValues: UsualValues(scale: .bytes, bitDepth: .uint8))
     self.init(settings, format: format)

@@ -122,7 +122,7 @@ package struct HeatmapWriter {
   }
 
   /// Returns a safe file name for an image. If characters are replaced or dropped, a digest keeps it unique.
-  private static func fileName(_ name: String) -> String {
+  static func fileName(_ name: String) -> String {
     let maxLength = 100
     // Otherwise, `../a.png` would become `..-a.png`, a hidden file.
     let path = name.split(separator: "/").filter { $0 != ".." && $0 != "." }.joined(separator: "/")

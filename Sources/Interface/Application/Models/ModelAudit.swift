@@ -29,13 +29,25 @@ package struct ModelAudit {
   /// The warnings about the model, and about excluded images, without the names of files and patients.
   private let warnings: [String]
 
+  /// Returns the models of the labels that a test set has, and warns of the others.
+  package static func files(among all: [ModelSource.File], testedBy dataset: ExternalDataset) throws -> [ModelSource
+    .File]
+  {
+    let labels = all.compactMap(\.pipeline.preprocessing.label)
+    guard labels.count > 1 else { return all }
+    let known = try ImageList(dataset, for: all[0].pipeline.preprocessing.shared(byLabels: labels)).labels
+    let absent = labels.filter { !known.contains($0) }
+    if !absent.isEmpty {
+      Logger.console.warning("\(dataset.path): no image has the label \(absent.map(quoted).list("or"))")
+    }
+    return zip(all, labels).filter { known.contains($1) }.map(\.0)
+  }
+
   /// Reads the images, except those on which the model was trained.
-  /// - Parameters:
-  ///   - thirdParty: the network of the pipeline if it is a third-party one.
-  ///   - path: the file of the model, for messages.
-  package init(_ pipeline: Pipeline, thirdParty: ThirdPartyNetwork?, path: String, on dataset: ExternalDataset) throws {
+  package init(_ file: ModelSource.File, on dataset: ExternalDataset) throws {
+    let (pipeline, path) = (file.pipeline, file.path)
     self.pipeline = pipeline
-    self.thirdParty = thirdParty
+    thirdParty = file.thirdParty
     self.path = path
     self.dataset = dataset
     var external = try ExternalImages(
@@ -57,13 +69,15 @@ package struct ModelAudit {
     images = external.images.subset(external.includedImages).numbered(from: 0)
   }
 
-  /// The directory of the report, which is named after the model file and the test set.
+  /// The directory of the report, which is named after the model file and the test set, with a folder per label.
   package var directory: URL {
     let names = [path, dataset.path].map { path in
       let url = URL(filePath: path).standardizedFileURL
       return (PathKind(of: url.path) == .directory ? url : url.deletingPathExtension()).lastPathComponent
     }
-    return URL(filePath: "heatsweep-audit-\(names.joined(separator: "-"))")
+    let directory = URL(filePath: "heatsweep-audit-\(names.joined(separator: "-"))")
+    guard thirdParty != nil, let label = pipeline.preprocessing.label else { return directory }
+    return directory.appending(path: HeatmapWriter.fileName(label))
   }
 
   /// Classifies the images, tests the model for shortcuts, and returns the report and its summary for a terminal.

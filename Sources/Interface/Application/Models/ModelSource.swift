@@ -9,11 +9,17 @@ import Terminal
 
 /// The model that a user names in `predict` or `test`.
 package enum ModelSource {
-  /// The preprocessing and models of a file, with its `ThirdPartyNetwork` if it is a third-party ONNX file.
-  case file(Pipeline, thirdParty: ThirdPartyNetwork?)
+  /// A classifier in a file, which may have others for further labels.
+  package struct File {
+    package let pipeline: Pipeline
+    package let path: String
 
-  /// The models of several labels, in a folder that `heatsweep export` wrote.
-  case labels([Pipeline])
+    /// The network of the pipeline if it is a third-party one.
+    var thirdParty: ThirdPartyNetwork?
+  }
+
+  /// One classifier, or one per label: of a third-party network, or in a folder that `heatsweep export` wrote.
+  case files([File])
 
   /// The trained models of a study.
   case study(StudyDirectory)
@@ -35,17 +41,18 @@ package enum ModelSource {
         let onnx = try ImportedNetwork.contents(of: url)
         guard !Pipeline.isExport(onnx: onnx) else { throw HeatsweepError("\(path): \(ImportedNetwork.ownFileError)") }
         let network = try ThirdPartyNetwork(onnx, name: path, options: options, defaultClasses: defaultClasses)
-        self = .file(try network.pipeline(), thirdParty: network)
+        let classifiers = try network.classifiers(isOutputNamed: options.output != nil)
+        self = .files(try classifiers.map { File(pipeline: try $0.pipeline(), path: path, thirdParty: $0) })
         if let line = network.assumedSettingsDescription { Logger.console.notice("\(line)") }
         return
       }
-      if let option = options.kinds.first?.rawValue {
+      if let option = options.firstName {
         throw UsageError("--\(option): applies only to ONNX files of other programs, and not to \(path); remove it")
       }
       if fileExtension == Pipeline.fileExtension {
-        self = .file(try Pipeline(contentsOf: url), thirdParty: nil)
-      } else if let pipelines = try Self.labelModels(in: url) {
-        self = .labels(pipelines)
+        self = .files([File(pipeline: try Pipeline(contentsOf: url), path: path)])
+      } else if let files = try Self.labelModels(in: url) {
+        self = .files(files)
       } else {
         self = .study(try StudyDirectory(resolving: path))
       }
@@ -55,7 +62,7 @@ package enum ModelSource {
   }
 
   /// Returns `nil` unless a folder has only exported models.
-  private static func labelModels(in folder: URL) throws -> [Pipeline]? {
+  private static func labelModels(in folder: URL) throws -> [File]? {
     let names = ((try? FileManager.default.contentsOfDirectory(atPath: folder.path)) ?? []).filter {
       !$0.hasPrefix(".") && !$0.hasSuffix(".\(PrivateHashes.fileExtension)")
     }
@@ -63,19 +70,18 @@ package enum ModelSource {
     guard !files.isEmpty, files.allSatisfy({ ["onnx", Pipeline.fileExtension].contains($0.pathExtension) }) else {
       return nil
     }
-    var pipelines: [Pipeline] = []
+    var models: [File] = []
     for file in files {
       guard
-        case .file(let pipeline, _) = try ModelSource(
-          path: file.relativePath, options: .init(), defaultClasses: { nil }),
-        pipeline.preprocessing.label != nil,
-        pipelines.allSatisfy({ $0.preprocessing.isOfOtherLabel(than: pipeline.preprocessing) })
+        case .files(let found) = try ModelSource(path: file.relativePath, options: .init(), defaultClasses: { nil }),
+        let preprocessing = found.first?.pipeline.preprocessing, preprocessing.label != nil, found.count == 1,
+        models.allSatisfy({ $0.pipeline.preprocessing.isOfOtherLabel(than: preprocessing) })
       else {
         throw HeatsweepError(
           "\(file.relativePath): expected one model for each label of a study in this folder; name one file")
       }
-      pipelines.append(pipeline)
+      models += found
     }
-    return pipelines
+    return models
   }
 }

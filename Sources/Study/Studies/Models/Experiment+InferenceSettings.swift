@@ -29,7 +29,7 @@ extension Experiment {
       let normalization = arms.first { $0.weights == file }?.inputNormalization
       // A network that was trained for other classes cannot be evaluated on this dataset's classes.
       guard let network = try file.thirdPartyNetwork(for: source.format, normalization: normalization),
-        network.inference.classes == source.format.classes, file.headChange == nil
+        network.outputCount == source.format.classes.count, file.headChange == nil
       else { return nil }
       let check = InferenceSettingsCheck(of: network, assuming: file.assumptions)
       let finding = try check.run(fileSize: nil) { preprocessing in

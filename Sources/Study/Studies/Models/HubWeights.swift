@@ -1,6 +1,7 @@
 import DatasetSources
 import Files
 import Foundation
+import Models
 import Networks
 
 /// Pretrained weights from the Hugging Face Hub, which `heatsweep fetch` downloads.
@@ -88,15 +89,16 @@ package struct HubWeights: Sendable {
   private func fetch(through staging: URL, asTransformer: Bool, download: (String, URL) throws -> Void) throws {
     let directory = directory
     // The small configuration file is downloaded before the weights, so that a wrong repository name fails early.
-    let configuration = staging.appending(path: WeightsConfiguration.timmFileName)
+    let configuration = staging.appending(path: WeightsConfiguration.modelFileName)
     try download(configuration.lastPathComponent, configuration)
     if asTransformer { _ = try TransformerConfiguration(contentsOf: configuration, name: repository) }
     let weights = staging.appending(path: Self.weightsFileName)
     // The `transformers` library declares the preprocessing in a separate, optional file. If that file is missing,
     // studies that use the weights get a warning.
-    let optional = WeightsConfiguration.transformersFileName
+    let optional = WeightsConfiguration.processorFileName
     do {
-      if WeightsConfiguration(beside: weights) == nil { try download(optional, staging.appending(path: optional)) }
+      let isStated = WeightsConfiguration(of: weights).normalization != nil
+      if !isStated { try download(optional, staging.appending(path: optional)) }
     } catch is MissingFile {}
     try download(Self.weightsFileName, weights)
     let name = "\(repository)/\(Self.weightsFileName)"

@@ -17,7 +17,7 @@ extension ThirdPartyNetwork {
     let settings = source.customDataset?.settings
     // The class order and the activation matter only if the network has one output per class of the dataset. Otherwise,
     // its head is replaced.
-    let reusesHeadWithoutClassNames = inference.classes.count == source.format.classes.count && !areClassesKnown
+    let reusesHeadWithoutClassNames = outputCount == source.format.classes.count && !areClassesKnown
     return InferenceSettings.Kind.allCases.filter { kind in
       switch kind {
       case .classes: reusesHeadWithoutClassNames && settings?.classes == nil

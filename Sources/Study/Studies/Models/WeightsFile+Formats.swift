@@ -21,17 +21,20 @@ extension WeightsFile {
     return try Safetensors(data: data, name: path, isIncluded: { _ in false }).metadata
   }
 
+  private func configuration(in data: Data) throws -> WeightsConfiguration {
+    WeightsConfiguration(of: URL(filePath: path), metadata: try metadata(in: data))
+  }
+
   /// Returns the input normalization that the weights file, or a configuration file in its folder, declares. Returns
   /// `nil` if the file has not been read, or if no declared normalization fits the network's input channels.
   func declaredNormalization(for network: Network) throws -> InputNormalization? {
     guard isResolved else { return nil }
     let data = try contents()
-    var normalization = InputNormalization(metadata: try metadata(in: data))
+    var normalization = try configuration(in: data).normalization
     if path.hasSuffix(".\(Pipeline.fileExtension)") {
       let model = try Pipeline(Safetensors(data: data, name: path), name: path).models[0]
       normalization = model.branches[0].network.network.inputNormalization ?? .inception
     }
-    normalization = normalization ?? WeightsConfiguration(beside: URL(fileURLWithPath: path))?.normalization
     return normalization?.isValid(channels: network.imageChannels) == true ? normalization : nil
   }
 
@@ -49,7 +52,8 @@ extension WeightsFile {
     }
     guard isONNX else { return try PretrainedWeights(of: network, data: data, name: path) }
     let model = try mappingNetworkErrors {
-      try ImportedNetwork(onnx: data, name: path, inputShape: network.inputShape, classCount: network.classCount)
+      try ImportedNetwork(
+        onnx: data, name: path, inputShape: network.inputShape, classCount: network.classCount, output: output)
     }
     return try weights(Parameters(model.weights.map { ($0, $1) }), of: model.network, for: network)
   }
@@ -89,9 +93,7 @@ extension WeightsFile {
   /// if neither does, and for safetensors files.
   func declaredClasses() throws -> [String]? {
     if includesHead == true { return try exportedModel(in: contents()).classes }
-    guard isONNX, isResolved else { return nil }
-    return ThirdPartyNetwork.classes(in: try metadata(in: contents()))
-      ?? WeightsConfiguration.classes(beside: URL(fileURLWithPath: path))
+    return isONNX && isResolved ? try configuration(in: contents()).classes : nil
   }
 
   /// Returns the network for images of a format; `nil` unless this is an ONNX file that heatsweep has not exported.
@@ -102,10 +104,9 @@ extension WeightsFile {
     var options = InferenceSettings.Options()
     options.size = PixelSize(rows: format.height, columns: format.width)
     options.normalization = normalization
-    let classifier = try? ThirdPartyNetwork(data, name: path, options: options) { format.classes }
-    // If the file's outputs do not match the dataset's classes, as for a backbone, it is loaded again without class
-    // names. Any other error of the first attempt is thrown by the second attempt.
-    return try classifier ?? ThirdPartyNetwork(data, name: path, options: options)
+    options.output = output
+    options.classes = format.classes
+    return try ThirdPartyNetwork(data, name: path, options: options)
   }
 }
 

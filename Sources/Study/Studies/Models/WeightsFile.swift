@@ -26,6 +26,9 @@ package struct WeightsFile: Codable, Sendable, Hashable {
   /// `nil` if the file's last layer is kept as it is, or is never read, as in a safetensors file.
   package var headChange: HeadChange?
 
+  /// The output of an ONNX file that the user has named; `nil` if it is the first that fits.
+  var output: String?
+
   /// `true` for a `.heatsweep` file in the field `model`, whose head is read too. Other files have no value, so that
   /// they are stored as in version 3.0.
   var includesHead: Bool?

@@ -51,7 +51,8 @@ extension Arm {
   /// All settings except `sampler` and `start_from`, which affect a trial only through its other settings.
   fileprivate var identityRecord: IdentityRecord {
     [
-      "model": model.identityRecord, "target_layers": targetLayers, "weights": weights.map { $0.digest ?? "" },
+      "model": model.identityRecord, "target_layers": targetLayers,
+      "weights": weights.map { ($0.digest ?? "") + ($0.output ?? "") },
       "preprocessing.mean": inputNormalization?.mean, "preprocessing.std": inputNormalization?.standardDeviation,
       "preprocessing.channels": inputNormalization?.channelOrder.rawValue.unless("rgb"),
       "global_pool": globalPool.rawValue.unless("token_avg"),

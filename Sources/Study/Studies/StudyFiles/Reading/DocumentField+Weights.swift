@@ -1,6 +1,7 @@
 import DatasetSources
 import Documents
 import Foundation
+import Models
 import Networks
 
 extension DocumentField {
@@ -40,7 +41,7 @@ extension DocumentField {
     let name = url.deletingPathExtension().lastPathComponent
     // Without a configuration file, the file name is trusted only if it has timm's prefix `tf_`. That prefix marks
     // ports from TensorFlow, which need different padding.
-    let declared = WeightsConfiguration(beside: url)?.architecture ?? (name.hasPrefix("tf_") ? name : nil)
+    let declared = WeightsConfiguration(of: url).architecture ?? (name.hasPrefix("tf_") ? name : nil)
     guard let found = declared, found != architecture.timmName else { return }
     let problem = "these are weights of \(found), and the model is \(architecture.name)"
     if let other = Architecture.all.first(where: { $0.timmName == found }) {

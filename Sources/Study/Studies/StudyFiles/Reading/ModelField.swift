@@ -1,5 +1,6 @@
 import DatasetSources
 import Documents
+import Files
 import Foundation
 import Images
 import ModelExchange
@@ -9,7 +10,7 @@ import Networks
 /// The field `model` of a study file.
 enum ModelField {
   case builtIn(name: String)
-  case onnxFile(path: String)
+  case onnxFile(path: String, output: String?)
 
   /// A model that `heatsweep export` has written in its own format.
   case heatsweepFile(path: String)
@@ -40,12 +41,15 @@ enum ModelField {
         ?? .builtIn(name: field.choice(among: Architecture.all.map(\.name)))
       return
     }
-    let fields = try field.fields(known: ["onnx", "layers"])
+    let fields = try field.fields(known: ["onnx", "output", "layers"])
     switch (fields["onnx"], fields["layers"]) {
     case (let file?, nil):
       if let advice = file.node.text.flatMap(ImportedNetwork.exportAdvice) { throw file.error(advice) }
-      self = .onnxFile(path: try file.nonEmptyText(expected: "the path of an ONNX file"))
+      self = .onnxFile(
+        path: try file.nonEmptyText(expected: "the path of an ONNX file"),
+        output: try fields["output"]?.nonEmptyText(expected: "the name of an output"))
     case (nil, let layers?):
+      try fields["output"]?.reject("it needs `onnx`")
       let texts = try layers.items(expected: "layers").map { item in
         try item.text(expected: Network.layerSyntax) { !$0.isEmpty && $0.count <= Self.maxLayerLength }
       }
@@ -78,9 +82,10 @@ enum ModelField {
       let (name, configuration) = try model.transformer(relativeTo: directory)
       return (.transformer(name: name, configuration), nil)
     case .layers(let layers): return (.described(Network.Description(try Self.network(of: layers, for: format))), nil)
-    case .onnxFile(let path):
+    case .onnxFile(let path, let output):
       guard let directory else { return (.file(path), WeightsFile(path: path)) }
-      return try Self.model(at: URL(fileURLWithPath: path, relativeTo: directory).standardizedFileURL, for: format)
+      let url = URL(fileURLWithPath: path, relativeTo: directory).standardizedFileURL
+      return try Self.model(at: url, output: output, for: format)
     case .heatsweepFile(let path):
       guard let directory else { return (.file(path), WeightsFile(path: path)) }
       let url = URL(fileURLWithPath: path, relativeTo: directory).standardizedFileURL
@@ -110,12 +115,16 @@ enum ModelField {
     return result
   }
 
-  private static func model(at url: URL, for format: ImageFormat) throws -> (kind: ModelKind, weights: WeightsFile?) {
+  private static func model(at url: URL, output: String?, for format: ImageFormat) throws -> (ModelKind, WeightsFile?) {
     let data = try ImportedNetwork.contents(of: url)
-    let network = try ImportedNetwork(
-      onnx: data, name: url.path, size: (format.height, format.width), classCount: format.classes.count
-    ).network
-    return (try kind(of: network, at: url, for: format), try WeightsFile(path: url.path, contents: data))
+    let imported = try ImportedNetwork(
+      onnx: data, name: url.path, size: (format.height, format.width), classCount: format.classes.count, output: output)
+    if output == nil, let doubt = imported.outputDoubt {
+      throw HeatsweepError("\(url.path): \(doubt); name one in `model`: `{onnx: FILE, output: NAME}`")
+    }
+    var weights = try WeightsFile(path: url.path, contents: data)
+    weights.output = output == imported.fittingOutputs.first ? nil : output
+    return (try kind(of: imported.network, at: url, for: format), weights)
   }
 
   private static func kind(of network: Network, at url: URL, for format: ImageFormat) throws -> ModelKind {
