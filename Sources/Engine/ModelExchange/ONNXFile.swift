@@ -85,7 +85,7 @@ struct ONNXFile {
     // Some exporters also list the weights, or constants that no operator uses.
     let usedNames = Set(operators.flatMap(\.inputs))
     inputs = graph.input.map(Self.decodeValueInfo).filter { constants[$0.name] == nil && usedNames.contains($0.name) }
-    let outputs = graph.output.map(Self.decodeValueInfo)
+    let outputs = graph.output
     guard !outputs.isEmpty else { throw NetworkError("the model has no output") }
     fittingOutputs = Self.outputs(among: outputs, fitting: classCount)
     guard let chosen = named ?? fittingOutputs.first, outputs.contains(where: { $0.name == chosen }) else {
@@ -96,12 +96,14 @@ struct ONNXFile {
     output = chosen
   }
 
-  /// Returns 0 for an output without values per image, such as the index of a class.
-  private static func valueCount(of output: ValueInfo) -> Int {
-    output.sizes.count < 2 ? 0 : output.sizes.dropFirst().reduce(1, &*)
+  /// Returns 0 for the index of a class, and if the shape is unknown.
+  private static func valueCount(of output: Onnx_ValueInfoProto) -> Int {
+    let type = Onnx_TensorProto.DataType(rawValue: Int(output.type.tensorType.elemType))
+    let sizes = decodeValueInfo(output).sizes
+    return sizes.isEmpty || type == .int64 || type == .int32 ? 0 : sizes.dropFirst().reduce(1, &*)
   }
 
-  private static func outputs(among all: [ValueInfo], fitting classCount: Int?) -> [String] {
+  private static func outputs(among all: [Onnx_ValueInfoProto], fitting classCount: Int?) -> [String] {
     func names(withCount isFitting: (Int) -> Bool) -> [String] {
       all.filter { isFitting(valueCount(of: $0)) }.map(\.name)
     }

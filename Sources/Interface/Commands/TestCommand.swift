@@ -67,7 +67,8 @@ struct TestCommand: ParsableCommand {
       case .study(let results): try testStudy(results)
       }
     } catch let error as DatasetError where error.suggestsLabels && model.path.lowercased().hasSuffix(".onnx") {
-      let fix = "If the network has an output per label, add --activation sigmoid, and their names with --classes"
+      let activation = model.onnx.activation == nil ? ", and for logits add --activation sigmoid" : ""
+      let fix = "If each output of the network is a label, name them with --classes\(activation)"
       throw DatasetError(error.location, "\(error.problem). \(fix)")
     }
   }

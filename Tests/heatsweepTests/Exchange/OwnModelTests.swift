@@ -54,7 +54,7 @@ extension EndToEndTests {
           constant("\(name).w", [1, count], units.map(\.slope)), constant("\(name).b", [count], units.map(\.bias)),
         ]
         add("Gemm", ["flat"] + weights, name)
-        model.graph.output.append(info(name, [1, count]))
+        model.graph.output.append(info(name, count == 1 ? [1] : [1, count]))
       }
       try model.serializedData().write(to: sandbox.root.appending(path: "mine.onnx"))
     }
@@ -79,6 +79,8 @@ extension EndToEndTests {
       let misspelled = try sandbox.run("predict", "mine.onnx", "gray.png", "--onnx-output", "illness")
       try expectSingleLineError(misspelled, ["illness", "`disease` (2)"])
       #expect(isNear(try predict("--onnx-output", "disease", "--preprocessing", "unit")["probability_1"], 0.8926))
+      try writeNetwork(["sex": [(1, 0), (0, 0)], "squeezed": [(1, 0)]])
+      try expectSingleLineError(try sandbox.run("predict", "mine.onnx", "gray.png", "--classes", "a,b"), ["squeezed"])
     }
 
     @Test func `study starts from the output that it names`() throws {
@@ -118,6 +120,7 @@ extension EndToEndTests {
       #expect(aurocs == ["Mass 1.000", "Edema 0.000"] && run.errors.contains("label `Hernia`"), "\(run.output)")
       #expect(sandbox.text("heatsweep-audit-mine-labels/Edema/report.html").contains("Edema"))
       try expectSingleLineError(try sandbox.start(test), ["--activation sigmoid"])
+      try expectSingleLineError(try sandbox.start(test + ["--classes", "Mass,Mass,Edema"]), ["called `Mass`"])
     }
 
     /// ONNX Runtime gives 0.6824 for pixels from -1 to 1.
@@ -130,6 +133,7 @@ extension EndToEndTests {
       let run = try sandbox.succeed("test", "mine.onnx", "scans", "--patients", "none", "--region", "none")
       #expect(run.output.contains(/test_accuracy +1\.000/), "\(run.output)")
       #expect(run.errors.contains("assuming logits for a softmax (--activation)\n"), "\(run.errors)")
+      #expect(run.errors.contains("config.json beside it states outputs in the order ill, healthy"))
 
       let labels = #"{"id2label": {"0": "LABEL_0", "1": "LABEL_1"}, "problem_type": "multi_label_classification"}"#
       try sandbox.write(labels, to: "config.json")

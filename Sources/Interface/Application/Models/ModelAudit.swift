@@ -101,8 +101,7 @@ package struct ModelAudit {
     let (audit, oodLevels) = try measure(region: region)
     let oodCount = oodLevels.count { $0 == .outOfDistribution }
     let details = oodLevels.isEmpty ? [] : ["out-of-distribution: \(oodCount) of \(images.count.counted("image"))"]
-    var notes = [reading] + warnings + details
-    if let assumptions = thirdParty?.assumedSettingsDescription { notes.insert(assumptions, at: 0) }
+    var notes = (thirdParty?.notes ?? []) + [reading] + warnings + details
     if DistributionShift(oodLevels, patients: images.imagesByPatient).isOutOfDistribution {
       let warning = "\(dataset.path): \(DistributionShift.testSetWarning)"
       Logger.console.warning("\(warning)")

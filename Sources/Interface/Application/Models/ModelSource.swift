@@ -43,7 +43,7 @@ package enum ModelSource {
         let network = try ThirdPartyNetwork(onnx, name: path, options: options, defaultClasses: defaultClasses)
         let classifiers = try network.classifiers(isOutputNamed: options.output != nil)
         self = .files(try classifiers.map { File(pipeline: try $0.pipeline(), path: path, thirdParty: $0) })
-        if let line = network.assumedSettingsDescription { Logger.console.notice("\(line)") }
+        Logger.console.log(level: .notice, lines: network.notes)
         return
       }
       if let option = options.firstName {

@@ -93,7 +93,9 @@ extension WeightsFile {
   /// if neither does, and for safetensors files.
   func declaredClasses() throws -> [String]? {
     if includesHead == true { return try exportedModel(in: contents()).classes }
-    return isONNX && isResolved ? try configuration(in: contents()).classes : nil
+    guard isONNX, isResolved else { return nil }
+    let classes = try configuration(in: contents()).classes
+    return classes.own ?? classes.beside
   }
 
   /// Returns the network for images of a format; `nil` unless this is an ONNX file that heatsweep has not exported.
