@@ -24,7 +24,8 @@
 #endif
 #include <gdcmImageApplyLookupTable.h>
 #include <gdcmImageChangePhotometricInterpretation.h>
-#include <gdcmImageReader.h>
+#include <gdcmImageHelper.h>
+#include <gdcmPixmapReader.h>
 #include <gdcmTrace.h>
 
 #include "elements.h"
@@ -42,6 +43,8 @@
  */
 
 namespace {
+
+const gdcm::Tag pixel_tag(0x7FE0, 0x0010);
 
 /* The bytes of an element; NULL if there are none. */
 const gdcm::ByteValue *find_bytes(const gdcm::DataSet &dataset, const gdcm::Tag &tag) {
@@ -102,7 +105,7 @@ bool is_truncated(const std::string &file, const gdcm::TransferSyntax &syntax, c
 }
 
 /* Whether uncompressed pixel data are shorter than the image. GDCM replaces what is missing by zeros. */
-bool is_incomplete(const gdcm::Image &image) {
+bool is_incomplete(const gdcm::Pixmap &image) {
   /* Packed pixels of 12 bits, and colors that pairs of pixels share, take less space than decoded pixels. */
   if (image.GetTransferSyntax().IsEncapsulated() || image.GetPixelFormat().GetBitsAllocated() % 8 != 0 ||
       image.GetPhotometricInterpretation() == gdcm::PhotometricInterpretation::YBR_FULL_422) return false;
@@ -123,14 +126,14 @@ bool is_plain(const gdcm::TransferSyntax &syntax) {
 }
 
 /* Whether the pixel data are gray words that need no decoding. GDCM would copy them several times. */
-bool is_plain_gray(const gdcm::Image &image) {
+bool is_plain_gray(const gdcm::Pixmap &image) {
   const gdcm::PixelFormat &format = image.GetPixelFormat();
   const gdcm::ByteValue *bytes = image.GetDataElement().GetByteValue();
   return is_plain(image.GetTransferSyntax()) && bytes && bytes->GetLength() == image.GetBufferLength() && format.GetSamplesPerPixel() == 1 &&
          format.GetBitsAllocated() == 16 && format.GetHighBit() + 1 == format.GetBitsStored();
 }
 
-bool decode(const gdcm::Image &image, stored_samples &samples) {
+bool decode(const gdcm::Pixmap &image, stored_samples &samples) {
   if (is_plain_gray(image)) {
     const gdcm::ByteValue *bytes = image.GetDataElement().GetByteValue();
     samples.bytes = {bytes->GetPointer(), bytes->GetLength()};
@@ -164,7 +167,7 @@ void convert(const stored_samples &from, Sample *to, size_t count) {
  * Whether decoded colors are YCbCr. Many tools keep the tag RGB of an image that they compress, although JPEG converts
  * it. The first segment of the compressed image is right: JFIF requires YCbCr, and Adobe's segment ends with the kind.
  */
-bool is_ybr(const gdcm::Image &image) {
+bool is_ybr(const gdcm::Pixmap &image) {
   const gdcm::SequenceOfFragments *fragments = image.GetDataElement().GetSequenceOfFragments();
   char start[18] = {};
   if (fragments && fragments->GetNumberOfFragments() > 0) {
@@ -179,7 +182,7 @@ bool is_ybr(const gdcm::Image &image) {
 
 /* Joins the colors of each pixel, and scales them to the range of their type. */
 template <typename Sample>
-void convert_colors(const gdcm::Image &image, const stored_samples &stored, heatsweep_image *result) {
+void convert_colors(const gdcm::Pixmap &image, const stored_samples &stored, heatsweep_image *result) {
   const size_t pixels = (size_t)result->width * result->height;
   const bool converts = is_ybr(image);
   /* GDCM joins the colors of compressed images, whatever the tag says. */
@@ -205,7 +208,7 @@ void convert_colors(const gdcm::Image &image, const stored_samples &stored, heat
   }
 }
 
-int read_color(const gdcm::Image &image, size_t max_samples, heatsweep_image *result) {
+int read_color(const gdcm::Pixmap &image, size_t max_samples, heatsweep_image *result) {
   const int bits = image.GetPixelFormat().GetBitsAllocated();
   if (bits != 8 && bits != 16) {
     return heatsweep_image_unsupported(result, "expected colors of 8 or 16 bits, found %d bits", bits);
@@ -229,7 +232,7 @@ int read_color(const gdcm::Image &image, size_t max_samples, heatsweep_image *re
   return 1;
 }
 
-int read_gray(const gdcm::Image &image, size_t max_samples, heatsweep_image *result) {
+int read_gray(const gdcm::Pixmap &image, size_t max_samples, heatsweep_image *result) {
   result->channels = 1;
   if (!heatsweep_image_check(result, result->width, result->height, max_samples)) return 0;
   stored_samples stored;
@@ -295,14 +298,68 @@ int read_plain(const std::string &file, const gdcm::Tag &tag, size_t max_samples
   return 1;
 }
 
-int read_pixels(std::string &file, size_t max_samples, heatsweep_image *result) {
+/*
+ * Leaves one fragment per frame, as GDCM's codecs expect. The table of offsets is optional, but each frame begins a
+ * fragment with the signature of its compression.
+ */
+void join_fragments(gdcm::DataElement &pixels, size_t frame_count) {
+  const gdcm::SequenceOfFragments *fragments = pixels.GetSequenceOfFragments();
+  if (!fragments || fragments->GetNumberOfFragments() <= frame_count) return;
+  std::vector<std::string> frames;
+  for (size_t index = 0; index < fragments->GetNumberOfFragments(); index++) {
+    const gdcm::ByteValue *value = fragments->GetFragment(index).GetByteValue();
+    if (!value) continue;
+    const std::string_view bytes(value->GetPointer(), value->GetLength());
+    /* That of JP2 begins with three zeros, which is too common. */
+    const size_t length = !frames.empty() && frames[0][0] == 0 ? 8 : 3;
+    if (frames.empty() || bytes.substr(0, length) == frames[0].substr(0, length)) frames.emplace_back();
+    frames.back() += bytes;
+  }
+  if (frames.size() != frame_count) return;
+  gdcm::SmartPointer<gdcm::SequenceOfFragments> joined = new gdcm::SequenceOfFragments;
+  for (const std::string &frame : frames) {
+    gdcm::Fragment fragment;
+    fragment.SetByteValue(frame.data(), frame.size());
+    joined->AddFragment(fragment);
+  }
+  pixels.SetValue(*joined);
+}
+
+/* Reads the pixels of any SOP class, which all describe them alike. GDCM's readers refuse those that are newer. */
+struct pixel_reader : gdcm::PixmapReader {
+  /* Follows `Reader::Read`. With `keeps_indices`, a palette is ignored. */
+  bool find_pixels(bool keeps_indices) {
+    gdcm::DataSet &dataset = F->GetDataSet();
+    gdcm::DataElement pixels = dataset.GetDataElement(pixel_tag), colors(gdcm::Tag(0x0028, 0x0004));
+    join_fragments(pixels, gdcm::ImageHelper::GetDimensionsValue(*F)[2]);
+    /* Valid icons, curves and overlays can fail GDCM's assertions. */
+    auto &elements = dataset.GetDES();
+    elements.erase(elements.lower_bound(gdcm::DataElement(gdcm::Tag(0x0029, 0))), elements.end());
+    dataset.Insert(pixels);
+    colors.SetByteValue("MONOCHROME2 ", 12);
+    if (keeps_indices) dataset.Replace(colors);
+    PixelData->SetTransferSyntax(F->GetHeader().GetDataSetTransferSyntax());
+    const bool precedes_dicom = F->GetHeader().IsEmpty() && !dataset.FindDataElement(gdcm::Tag(0x0008, 0x0016));
+    return precedes_dicom ? ReadACRNEMAImage() : ReadImage(gdcm::MediaStorage::SecondaryCaptureImageStorage);
+  }
+};
+
+int read_pixels(std::string &file, bool keeps_indices, size_t max_samples, heatsweep_image *result) {
   /* The stream reads the file in place. */
   std::istringstream stream;
   stream.rdbuf()->pubsetbuf(file.data(), file.size());
-  gdcm::ImageReader reader;
+  pixel_reader reader;
   reader.SetStream(stream);
-  if (!reader.Read()) return heatsweep_image_fail(result, "it contains no image that can be decoded");
-  const gdcm::Image &image = reader.GetImage();
+  if (!reader.Reader::Read()) return heatsweep_image_fail(result, "it contains no image that can be decoded");
+  if (const gdcm::DataSet &dataset = reader.GetFile().GetDataSet(); !dataset.FindDataElement(pixel_tag)) {
+    const gdcm::MediaStorage kind = dataset.GetMediaStorage();
+    /* An image may have the address of its pixels instead. */
+    const bool needs_pixels = gdcm::MediaStorage::IsImage(kind) && kind != gdcm::MediaStorage::MRSpectroscopyStorage &&
+                              !dataset.FindDataElement(gdcm::Tag(0x0028, 0x7FE0));
+    return (needs_pixels ? heatsweep_image_fail : heatsweep_image_unsupported)(result, "it has no pixel data");
+  }
+  if (!reader.find_pixels(keeps_indices)) return heatsweep_image_fail(result, "its pixels cannot be decoded");
+  const gdcm::Pixmap &image = reader.GetPixmap();
   result->frames = image.GetNumberOfDimensions() > 2 ? std::max(image.GetDimension(2), 1u) : 1;
   if (is_truncated(file, image.GetTransferSyntax(), image.GetDataElement())) return heatsweep_image_fail(result, "the file ends too early");
   if (is_incomplete(image)) return heatsweep_image_fail(result, "its pixel data are shorter than the image");
@@ -312,20 +369,11 @@ int read_pixels(std::string &file, size_t max_samples, heatsweep_image *result) 
     gdcm::ImageApplyLookupTable apply;
     apply.SetInput(image);
     if (!apply.Apply()) return heatsweep_image_fail(result, "its palette cannot be applied");
-    return read_color(static_cast<const gdcm::Image &>(apply.GetOutput()), max_samples, result);
+    return read_color(apply.GetOutputAsPixmap(), max_samples, result);
   }
-  if (image.GetPixelFormat().GetSamplesPerPixel() == 3) return read_color(image, max_samples, result);
-  return read_gray(image, max_samples, result);
-}
-
-/* Overwrites a text of a file by one of the same length, wherever it occurs. Returns whether it does. */
-bool overwrite(std::string &file, const std::string &text, const std::string &replacement) {
-  bool occurs = false;
-  for (size_t start = file.find(text); start != std::string::npos; start = file.find(text, start + text.size())) {
-    file.replace(start, text.size(), replacement);
-    occurs = true;
-  }
-  return occurs;
+  const int channels = image.GetPixelFormat().GetSamplesPerPixel();
+  if (channels > 3) return heatsweep_image_unsupported(result, "expected 1 or 3 channels, found %d", channels);
+  return channels == 3 ? read_color(image, max_samples, result) : read_gray(image, max_samples, result);
 }
 
 /* Replaces gray values by the colors of a palette (DICOM PS3.3, C.7.6.3.1.5), in 8 bits. */
@@ -360,8 +408,6 @@ int apply_palette(const gdcm::DataSet &dataset, size_t max_samples, heatsweep_im
   return 1;
 }
 
-const gdcm::Tag pixel_tag(0x7FE0, 0x0010);
-
 /* Reads the elements before the pixels. */
 bool read_header(const char *path, gdcm::Reader &reader) {
   reader.SetFileName(path);
@@ -370,7 +416,14 @@ bool read_header(const char *path, gdcm::Reader &reader) {
 
 int read_file(const char *path, bool needs_pixels, size_t max_samples, heatsweep_image *result, std::string &elements) {
   gdcm::Reader reader;
-  if (!read_header(path, reader)) return needs_pixels ? heatsweep_image_fail(result, "it contains no image that can be decoded") : 1;
+  if (!read_header(path, reader)) {
+    char syntax[66] = {};
+    read_text(reader.GetFile().GetHeader(), 0x0002, 0x0010, syntax);
+    if (syntax[0] != 0 && gdcm::TransferSyntax::GetTSType(syntax) == gdcm::TransferSyntax::TS_END) {
+      return heatsweep_image_unsupported(result, "its transfer syntax %s is not supported", syntax);
+    }
+    return heatsweep_image_fail(result, "it contains no image that can be decoded");
+  }
   const gdcm::DataSet &dataset = reader.GetFile().GetDataSet();
   elements = elements_as_json(dataset);
   read_text(dataset, 0x0010, 0x0020, result->patient);
@@ -383,19 +436,18 @@ int read_file(const char *path, bool needs_pixels, size_t max_samples, heatsweep
     const gdcm::Tag tag(0x7FE0, element);
     if (dataset.FindDataElement(tag)) return read_plain(file, tag, max_samples, result);
   }
-  if (read_word(dataset, 0x0100) == 1) return read_plain(file, pixel_tag, max_samples, result);
-  /* GDCM does not know the class of label maps, which are like other segmentations. Their palettes only show them. */
-  const std::string label_map = "1.2.840.10008.5.1.4.1.1.66.7";
-  char kind[66] = {};
+  const int bits = read_word(dataset, 0x0100);
+  if (bits == 1) return read_plain(file, pixel_tag, max_samples, result);
+  if (bits > 32) return heatsweep_image_unsupported(result, "expected integers of up to 32 bits, found %d", bits);
+  char kind[66] = {}, colors[20] = {};
   read_text(dataset, 0x0008, 0x0016, kind);
-  const bool is_label_map = kind == label_map && overwrite(file, label_map, "1.2.840.10008.5.1.4.1.1.66.4");
-  /* GDCM crashes for palettes with unusual numbers of entries, and so applies only those that are in segments. */
-  const bool has_palette = dataset.FindDataElement(gdcm::Tag(0x0028, 0x1201)) && overwrite(file, "PALETTE COLOR", "MONOCHROME2  ");
-  if (!read_pixels(file, max_samples, result)) return 0;
-  char colors[20] = {};
   read_text(dataset, 0x0028, 0x0004, colors);
-  const bool needs_palette = has_palette && !is_label_map && std::strcmp(colors, "PALETTE COLOR") == 0;
-  return needs_palette ? apply_palette(dataset, max_samples, result) : 1;
+  /* GDCM crashes for palettes with unusual numbers of entries, and so applies only those that are in segments. */
+  const bool has_palette = !std::strcmp(colors, "PALETTE COLOR") && dataset.FindDataElement(gdcm::Tag(0x0028, 0x1201));
+  /* The palettes of label maps only show them. */
+  const bool is_label_map = !std::strcmp(kind, "1.2.840.10008.5.1.4.1.1.66.7");
+  if (!read_pixels(file, has_palette || is_label_map, max_samples, result)) return 0;
+  return has_palette && !is_label_map ? apply_palette(dataset, max_samples, result) : 1;
 }
 
 /* After an error, `samples` is NULL, and `message` describes the error. */

@@ -390,11 +390,9 @@ def dicom_cases():
 
 
 def save_damaged_dicom():
-    """Writes a single image with the positions of several frames, for which an assertion in GDCM 3.0 fails."""
-    dataset = dicom(np.zeros((HEIGHT, WIDTH), np.uint16), SOPClassUID=pydicom.uid.RTDoseStorage, PixelSpacing=[1, 1])
-    dataset.FrameIncrementPointer, dataset.GridFrameOffsetVector = 0x3004000C, [0, 5, 10]
+    """Writes an image with an invalid planar configuration, for which an assertion in GDCM 3.0 fails."""
     file = io.BytesIO()
-    dataset.save_as(file, enforce_file_format=True)
+    dicom(np.zeros((HEIGHT, WIDTH, 3), np.uint8), PlanarConfiguration=2).save_as(file, enforce_file_format=True)
     # Without the last pixels, so that versions without the assertion also reject the file.
     (FOLDER / "damaged.dcm").write_bytes(file.getvalue()[:-2])
 

@@ -40,7 +40,7 @@ int heatsweep_image_check(heatsweep_image *image, uint32_t width, uint32_t heigh
   /* Divides, since the product of sizes in a damaged file can overflow. */
   if (height <= max_samples / image->frames / image->channels / width) return 1;
   const char *frames = image->frames > 1 ? " in each of several frames" : "";
-  return heatsweep_image_fail(
+  return heatsweep_image_unsupported(
       image, "expected at most %zu samples, found %u x %u x %u%s", max_samples, height, width, image->channels, frames);
 }
 

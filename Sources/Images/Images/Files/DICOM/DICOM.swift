@@ -39,15 +39,16 @@ enum DICOM: DecodableImageFormat {
     return image
   }
 
-  /// Returns the reason why an intact file cannot be decoded; `nil` if it is probably damaged.
+  /// Returns the reason why an intact, compressed file cannot be decoded; `nil` if it is probably damaged.
   private static func limitation(_ bytes: FileBytes, _ samples: heatsweep_image) -> String? {
     // The compression is recognized by the beginning of the transfer syntax, which is among the first elements.
-    let compressions = ["4.10": "MPEG", "4.11": "JPEG XL", "4.20": "High-Throughput JPEG 2000"]
-    let start = bytes.data.prefix(1024)
-    if let name = compressions.first(where: { start.range(of: Data("1.2.840.10008.1.2.\($0.key)".utf8)) != nil }) {
-      return "it is compressed as \(name.value)"
+    func hasSyntax(_ start: String) -> Bool {
+      bytes.data.prefix(1024).range(of: Data("1.2.840.10008.1.2.\(start)".utf8)) != nil
     }
-    return samples.is_unsupported == 1 ? String(cArray: samples.message) : nil
+
+    let compressions = ["4.10": "MPEG", "4.11": "JPEG XL", "4.20": "High-Throughput JPEG 2000"]
+    if let name = compressions.first(where: { hasSyntax($0.key) }) { return "it is compressed as \(name.value)" }
+    return samples.is_unsupported == 1 && ["4", "5"].contains(where: hasSyntax) ? String(cArray: samples.message) : nil
   }
 }
 

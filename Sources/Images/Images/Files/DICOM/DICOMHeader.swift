@@ -151,7 +151,10 @@ package struct DICOMHeader: Sendable {
   }
 
   private static func kind(modality: String, hasRows: Bool, _ elements: DICOMElements) -> Kind {
-    if hasRows, elements.texts["SegmentationType"] != nil { return .segmentation }
+    // The values of a height map are the depths of surfaces.
+    if hasRows, let type = elements.texts["SegmentationType"] {
+      return type == "HEIGHTMAP" ? .other(modality: modality) : .segmentation
+    }
     let isOther = hasRows ? modality == "RTDOSE" : !modality.isEmpty
     return isOther ? .other(modality: modality) : .image
   }
