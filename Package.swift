@@ -57,7 +57,9 @@ let engine = group(
 let images = group(
   "Images",
   [
-    .target(name: "Images", dependencies: ["CImageFormats", "CNIfTI", "CZlib", "Files", "Processes", "Randomness"]),
+    .target(
+      name: "Images",
+      dependencies: ["CImageFormats", "CNIfTI", "CZlib", "Documents", "Files", "Processes", "Randomness"]),
     .target(
       name: "PixelProcessing",
       dependencies: ["DatasetSources", "Documents", "Images", "Parallelism", "Processes", "Statistics"]),

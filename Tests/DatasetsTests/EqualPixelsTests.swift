@@ -24,6 +24,7 @@ import Testing
       (NumPyWriter.npy(shape: [32, 32], floats: floats), "npy"),
       (NumPyWriter.npy(shape: [32, 32, 3], floats: floats.flatMap { [$0, $0, $0] }), "npy"),
       (NumPyWriter.npy(shape: [32, 32, 4], floats: floats.flatMap { [$0, $0, $0, 255] }), "npy"),
+      (NumPyWriter.npy(shape: [32, 32, 2], floats: floats.flatMap { [$0, 255] }), "npy"),
       (SmallVolume(extents: [32, 32, 1], values: signed).file, "nii"),
       (SmallDICOM(frames: [SmallDICOM.Frame(values: signed)]).file, "dcm"),
     ]
@@ -45,6 +46,49 @@ import Testing
         }
       }
     }
+  }
+
+  /// Returns the prepared slices of six volumes of PNG files, in which one slice is another file.
+  private func slices(with file: Data, _ type: String) throws -> Set<[UInt8]> {
+    var slices: Set<[UInt8]> = []
+    try inTemporaryDirectory { url in
+      let folder = try ImageFolder(url, [])
+      for (patient, slice) in (0..<18).map({ ($0 / 3, $0 % 3) }) where (patient, slice) != (2, 0) {
+        let pixels = Self.gray.indices.map { Self.gray[($0 * (2 * patient + 3) + 7 * slice) % 1024] }
+        try folder.write(Self.png(pixels), to: "\(patient % 2)/p\(patient)_\(slice).png")
+      }
+      try folder.write(file, to: "0/p2_0.\(type)")
+      let all = try folder.prepare("root: .\nimages: '{label}/{patient}_{slice}.*'").sets.all
+      slices = Set((0..<all.count).map(all.bytes))
+    }
+    return slices
+  }
+
+  @Test func `slice in another storage is read like the others`() throws {
+    let expected = try slices(with: Self.png(), "png")
+    let rgb = try PNGWriter.encode(Self.gray.flatMap { [$0, $0, $0] }, width: 32, height: 32, as: .rgb)
+    let words = Self.files(of: Self.gray.map { 16 * UInt16($0) })[0]
+    #expect(throws: (any Error).self) { try slices(with: words.data, words.type) }
+    let scaled = Data("P5 32 32 65535\n".utf8) + Self.gray.flatMap { [$0, $0] }
+    for (data, type) in [(rgb, "png"), (scaled, "pgm")] + Self.byteFiles.prefix(6) {
+      #expect(try slices(with: data, type) == expected, "\(type)")
+    }
+    let colored = try PNGWriter.encode(Self.gray.flatMap { [$0, 0, $0] }, width: 32, height: 32, as: .rgb)
+    #expect(try slices(with: colored, "png").contains(Self.gray.flatMap { [$0, 0, $0] }))
+  }
+
+  @Test(arguments: [2, 4]) func `array of images may have an unused alpha channel`(channels: Int) throws {
+    var images: Set<[UInt8]> = []
+    for stored in [channels - 1, channels] {
+      try inTemporaryDirectory { url in
+        let folder = try ImageFolder(url, [])
+        let values = speckles(6 * 1024).flatMap { ([UInt8](repeating: $0, count: channels - 1) + [255]).prefix(stored) }
+        try folder.write(NumPyWriter.npy(shape: [6, 32, 32, stored], uint8: values), to: "images.npy")
+        try folder.write(NumPyWriter.npy(shape: [6], int64: [0, 1, 0, 1, 0, 1]), to: "labels.npy")
+        images.insert(try folder.prepare("npy: {images: images.npy, labels: labels.npy}").training.bytes(of: 0))
+      }
+    }
+    #expect(images.count == 1)
   }
 
   @Test func `floats of only 0 and 1 are black and white`() throws {

@@ -43,7 +43,7 @@ import Testing
       "images.npy: expected a numeric array, images x rows x columns or images x rows x columns x 1 or 3, "
       + "found the shape "
     #expect(try errorMessage(["images": numbers([32, 33])]) == shapes + "(32, 33)")
-    #expect(try errorMessage(["images": numbers([6, 32, 33, 2])]) == shapes + "(6, 32, 33, 2)")
+    #expect(try errorMessage(["images": numbers([6, 32, 33, 5])]) == shapes + "(6, 32, 33, 5)")
     #expect(try errorMessage(["images": numbers([0, 32, 33])]) == shapes + "(0, 32, 33)")
     #expect(
       try errorMessage(["images": numbers([6, 0, 33])])

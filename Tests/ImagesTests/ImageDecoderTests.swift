@@ -192,7 +192,7 @@ private struct GoldenImage: Decodable, Sendable {
         "the TIFF file cannot be read: expected images of one size and type, found 11 x 19 x 1 and 8 x 13 x 1"
       ),
       ("imagej.tif", "the TIFF file cannot be read: expected 2 images, found only the first one"),
-      ("bands.tif", "the TIFF file cannot be read: expected 3 or 4 samples per pixel, found 6"),
+      ("bands.tif", "the TIFF file cannot be read: expected gray or 3 colors, and alpha, found 6 channels"),
       ("animation.webp", "the WebP file cannot be read: expected a single image, found an animation"),
       ("images.json", "expected a PNG, JPEG, TIFF, WebP, BMP, DICOM or PNM file, found other contents"),
     ]

@@ -8,15 +8,14 @@ package final class ImageArray: Sendable, Hashable {
   package let location: String
 
   package var count: Int { array.shape[0] }
-  package var channels: Int { array.shape.count == 4 ? array.shape[3] : 1 }
   package var size: PixelSize { PixelSize(rows: array.shape[1], columns: array.shape[2]) }
 
-  /// - Parameter allowsColor: whether three channels are valid, too.
+  /// - Parameter allowsColor: whether colors and alpha are valid, too.
   package init(_ array: NumPyArray, location: String, allowsColor: Bool) throws {
     let shape = array.shape
     let expected =
       "a numeric array, images x rows x columns" + (allowsColor ? " or images x rows x columns x 1 or 3" : "")
-    let allowedChannels = allowsColor ? [1, 3] : [1]
+    let allowedChannels = allowsColor ? [1, 2, 3, 4] : [1]
     let isValid = shape.count == 3 || (shape.count == 4 && allowedChannels.contains(shape[3]))
     guard !array.isString, isValid, shape[0] >= 1 else {
       throw DatasetError(location, expected: expected, found: array.shapeDescription).caused(by: .unsupportedFile)

@@ -157,8 +157,8 @@ static int read_block_layout(TIFF *file, const layout *as, const heatsweep_image
 /* Decodes the strips or tiles that begin at a row of the file. The first rows of `image` get their samples. */
 static int read_blocks(
     TIFF *file, const layout *as, const block_layout *blocks, uint8_t *block, uint32_t top, heatsweep_image *image) {
-  uint16_t planes = as->planar == PLANARCONFIG_SEPARATE ? image->channels : 1;
-  uint8_t channels = planes > 1 ? 1 : image->channels;
+  uint16_t stored = as->samples < image->channels ? as->samples : image->channels;
+  uint16_t planes = as->planar == PLANARCONFIG_SEPARATE ? stored : 1, channels = planes > 1 ? 1 : stored;
   int is_copied = image->type != HEATSWEEP_FLOAT && as->photometric != PHOTOMETRIC_MINISWHITE &&
                   blocks->interleaved == image->channels;
   uint32_t rows = image->height - top < blocks->height ? image->height - top : blocks->height;
@@ -196,10 +196,35 @@ static int read_blocks(
   return 1;
 }
 
+/* Adds a row of a page, which may store equal pixels in other channels than the first page: as gray, RGB or opaque. */
+static int add_row(
+    heatsweep_image *image, const heatsweep_options *options, uint32_t row, const uint8_t *from, size_t channels) {
+  if (channels == image->channels) {
+    heatsweep_image_add_row(image, options, row, from);
+    return 1;
+  }
+  size_t size = image->type == HEATSWEEP_UINT8 ? 1 : 2, colors = channels < 3 ? 1 : 3;
+  size_t kept_colors = image->channels < 3 ? 1 : 3;
+  uint8_t *to = (uint8_t *)image->samples + (size_t)row * image->width * image->channels * size;
+  for (uint32_t column = 0; column < image->width; column++, from += channels * size, to += image->channels * size) {
+    const uint8_t opaque[2] = {255, 255}, *alpha = channels > colors ? from + colors * size : opaque;
+    if ((colors > kept_colors && memcmp(from, from + size, 2 * size) != 0) ||
+        (image->channels == kept_colors && memcmp(alpha, opaque, size) != 0)) {
+      return heatsweep_image_unsupported(image, "a page has colors or transparency, and the first one has none");
+    }
+    for (size_t channel = 0; channel < image->channels; channel++) {
+      memcpy(to + channel * size, channel < kept_colors ? from + channel % colors * size : alpha, size);
+    }
+  }
+  return 1;
+}
+
 /* Reads gray or RGB samples of 8 bits or more to the rows of `image` from `first_row`. */
 static int read_samples(
-    TIFF *file, const layout *as, const heatsweep_options *options, uint32_t first_row, heatsweep_image *image) {
+    TIFF *file, const layout *as, const heatsweep_options *options, uint32_t first_row, uint8_t channels,
+    heatsweep_image *image) {
   heatsweep_image decoded = *image;
+  decoded.channels = channels;
   decoded.frames = 1;
   decoded.width = image->full_width;
   decoded.height = image->full_height;
@@ -212,12 +237,12 @@ static int read_samples(
   if (!heatsweep_image_check(image, decoded.width, rows, 4 * options->max_samples)) return 0;
   size_t row_size = heatsweep_image_size(&decoded) / decoded.height;
   uint8_t *block = malloc(blocks.size);
-  decoded.samples = malloc(row_size * rows);
+  decoded.samples = calloc(rows, row_size);
   int is_read = block != NULL && decoded.samples != NULL;
   for (uint32_t top = 0; top < decoded.height && is_read; top += blocks.height) {
     is_read = read_blocks(file, as, &blocks, block, top, &decoded);
     for (uint32_t row = 0; row < blocks.height && top + row < decoded.height && is_read; row++) {
-      heatsweep_image_add_row(image, options, first_row + top + row, (uint8_t *)decoded.samples + row * row_size);
+      is_read = add_row(image, options, first_row + top + row, (uint8_t *)decoded.samples + row * row_size, channels);
     }
   }
   free(block);
@@ -226,7 +251,17 @@ static int read_samples(
 }
 
 /* Reads everything else, such as palettes, CMYK and less than 8 bits, by libtiff's conversion to 8-bit RGB. */
-static int read_converted(TIFF *file, const heatsweep_options *options, uint32_t first_row, heatsweep_image *image) {
+static int read_converted(
+    TIFF *file, const layout *as, const heatsweep_options *options, uint32_t first_row, uint8_t channels,
+    heatsweep_image *image) {
+  TIFFRGBAImage converter;
+  char reason[1024];
+  if (!TIFFRGBAImageBegin(&converter, file, 1, reason)) {
+    return heatsweep_image_unsupported(
+        image, "pixels of %d x %d bits in the sample format %d and the photometric interpretation %d are not supported",
+        as->samples, as->bits, as->format, as->photometric);
+  }
+  TIFFRGBAImageEnd(&converter);
   uint32_t width = image->full_width, height = image->full_height;
   /* Unlike other images, these are decoded as a whole before they are reduced. */
   if (!heatsweep_image_check(image, width, height, 4 * options->max_samples)) return 0;
@@ -239,9 +274,9 @@ static int read_converted(TIFF *file, const heatsweep_options *options, uint32_t
       /* The colors are premultiplied by alpha, and thus blended with black. */
       uint8_t colors[3] = {TIFFGetR(packed[column]), TIFFGetG(packed[column]), TIFFGetB(packed[column])};
       /* Samples take less memory than pixels, so that only pixels that have been read are overwritten. */
-      memcpy((uint8_t *)packed + (size_t)column * image->channels, colors, image->channels);
+      memcpy((uint8_t *)packed + (size_t)column * channels, colors, channels);
     }
-    heatsweep_image_add_row(image, options, first_row + row, packed);
+    is_read = add_row(image, options, first_row + row, (uint8_t *)packed, channels);
   }
   free(pixels);
   return is_read;
@@ -255,9 +290,9 @@ static int begin_frame(
     *image = *frame;
     return heatsweep_image_allocate(image, options->max_samples);
   }
-  if (frame->width == image->width && frame->height == image->height && frame->channels == image->channels &&
-      frame->type == image->type) return 1;
-  return heatsweep_image_fail(
+  if (frame->width == image->width && frame->height == image->height && frame->type == image->type &&
+      (frame->channels == image->channels || image->type != HEATSWEEP_FLOAT)) return 1;
+  return heatsweep_image_unsupported(
       image, "expected images of one size and type, found %u x %u x %u and %u x %u x %u",
       image->height, image->width, image->channels, frame->height, frame->width, frame->channels);
 }
@@ -267,13 +302,19 @@ static int read_frame(TIFF *file, const heatsweep_options *options, uint32_t ind
   uint16_t orientation = ORIENTATION_TOPLEFT, compression = COMPRESSION_NONE;
   TIFFGetFieldDefaulted(file, TIFFTAG_ORIENTATION, &orientation);
   TIFFGetFieldDefaulted(file, TIFFTAG_COMPRESSION, &compression);
+  if (!TIFFIsCODECConfigured(compression)) {
+    return heatsweep_image_unsupported(image, "its compression, number %d, is not supported", compression);
+  }
+  uint32_t depth = 1;
+  TIFFGetField(file, TIFFTAG_IMAGEDEPTH, &depth);
+  if (depth > 1) return heatsweep_image_unsupported(image, "expected a page per slice, found %u slices in one", depth);
   frame.orientation = orientation >= 1 && orientation <= 8 ? (uint8_t)orientation : 1;
   TIFFGetField(file, TIFFTAG_IMAGEWIDTH, &frame.width);
   TIFFGetField(file, TIFFTAG_IMAGELENGTH, &frame.height);
   frame.full_width = frame.width;
   frame.full_height = frame.height;
   layout as = read_layout(file);
-  if (options->keeps_indices && as.photometric == PHOTOMETRIC_PALETTE && as.bits == 8) {
+  if ((options->keeps_indices || options->has_channels) && as.photometric == PHOTOMETRIC_PALETTE && as.bits == 8) {
     as.photometric = PHOTOMETRIC_MINISBLACK;
   }
   if (as.photometric == PHOTOMETRIC_YCBCR && compression == COMPRESSION_JPEG && as.planar == PLANARCONFIG_CONTIG) {
@@ -286,14 +327,16 @@ static int read_frame(TIFF *file, const heatsweep_options *options, uint32_t ind
                    (as.bits == 8 || as.bits == 16 || as.bits == 32);
   int is_float = as.format == SAMPLEFORMAT_IEEEFP && (as.bits == 32 || as.bits == 64);
   uint32_t first_row = index * frame.height;
-  int colors = is_gray ? 1 : 3;
+  /* Two or three channels become red, green and blue. */
+  int has_channels = is_gray && !as.has_alpha && (as.samples == 3 || (as.samples == 2 && options->has_channels));
+  int colors = is_gray && !has_channels ? 1 : 3;
   frame.channels = (uint8_t)colors;
   if ((!is_gray && as.photometric != PHOTOMETRIC_RGB) || !(is_integer || is_float)) {
-    return begin_frame(image, &frame, index, options) && read_converted(file, options, first_row, image);
+    return begin_frame(image, &frame, index, options) && read_converted(file, &as, options, first_row, colors, image);
   }
   /* One further sample is alpha, or ignored as by viewers. More are another kind of data, such as spectral bands. */
-  if (as.samples < colors + as.has_alpha || as.samples > colors + 1) {
-    return heatsweep_image_fail(image, "expected %d or %d samples per pixel, found %d", colors, colors + 1, as.samples);
+  if (!has_channels && (as.samples < colors + as.has_alpha || as.samples > colors + 1)) {
+    return heatsweep_image_unsupported(image, "expected gray or 3 colors, and alpha, found %d channels", as.samples);
   }
   if (as.has_alpha) frame.channels++;
   frame.ignored_channels = as.samples > frame.channels && !as.is_premultiplied;
@@ -302,7 +345,8 @@ static int read_frame(TIFF *file, const heatsweep_options *options, uint32_t ind
   } else if (as.bits == 16) {
     frame.type = HEATSWEEP_UINT16;
   }
-  return begin_frame(image, &frame, index, options) && read_samples(file, &as, options, first_row, image);
+  if (!begin_frame(image, &frame, index, options)) return 0;
+  return read_samples(file, &as, options, first_row, frame.channels, image);
 }
 
 /* Whether the current image is neither a preview nor a mask. */
@@ -312,26 +356,22 @@ static int is_frame(TIFF *file) {
   return (kind & (FILETYPE_REDUCEDIMAGE | FILETYPE_MASK)) == 0;
 }
 
-/* The number of images that the current one stands for: ImageJ lists only the first image of a stack above 4 GB. */
-static int stated_images(TIFF *file) {
-  char *text = NULL;
-  if (!TIFFGetField(file, TIFFTAG_IMAGEDESCRIPTION, &text) || strncmp(text, "ImageJ=", 7) != 0) return 1;
-  const char *count = strstr(text, "\nimages=");
-  return count != NULL ? atoi(count + strlen("\nimages=")) : 1;
+/* Counts to the end of the list of pages. Only an error that ends it stays: libtiff also reports harmless tags. */
+static uint32_t count_frames(TIFF *file, source *from) {
+  uint32_t count = 0;
+  do {
+    count += is_frame(file);
+    from->error[0] = '\0';
+  } while (TIFFReadDirectory(file));
+  return count;
 }
 
-static int read_file(TIFF *file, const source *from, const heatsweep_options *options, heatsweep_image *image) {
-  image->frames = 0;
-  do {
-    image->frames += is_frame(file);
-  } while (TIFFReadDirectory(file));
-  if (image->frames == 0) return heatsweep_image_fail(image, "it contains only previews and masks");
+static int read_file(TIFF *file, source *from, const heatsweep_options *options, heatsweep_image *image) {
+  image->frames = count_frames(file, from);
+  if (image->frames == 0) return heatsweep_image_unsupported(image, "it contains only previews and masks");
   /* The list also ends where a file was truncated. */
   if (from->error[0] != '\0') return 0;
   TIFFSetDirectory(file, 0);
-  if (image->frames == 1 && stated_images(file) > 1) {
-    return heatsweep_image_fail(image, "expected %d images, found only the first one", stated_images(file));
-  }
   uint32_t index = 0, count = image->frames;
   do {
     if (is_frame(file) && !read_frame(file, options, index++, image)) return 0;
@@ -339,12 +379,30 @@ static int read_file(TIFF *file, const source *from, const heatsweep_options *op
   return index == count;
 }
 
-int heatsweep_tiff_read(const uint8_t *bytes, size_t count, heatsweep_options options, heatsweep_image *image) {
-  source from = {bytes, count, 0, ""};
+static TIFF *open_file(source *from) {
   static pthread_once_t once = PTHREAD_ONCE_INIT;
   pthread_once(&once, set_handlers);
-  /* `m` reads through the functions above instead of mapping the file, so that each access is checked against its size. */
-  TIFF *file = TIFFClientOpen("image", "rm", &from, read_bytes, write_bytes, seek, close_file, size_of, NULL, NULL);
+  /* `m` reads through the functions above instead of mapping the file, so that each access is checked. */
+  return TIFFClientOpen("image", "rm", from, read_bytes, write_bytes, seek, close_file, size_of, NULL, NULL);
+}
+
+char *heatsweep_tiff_describe(const uint8_t *bytes, size_t count, uint32_t *frames, uint16_t *samples) {
+  source from = {bytes, count, 0, ""};
+  TIFF *file = open_file(&from);
+  if (file == NULL) return NULL;
+  char *text = NULL;
+  text = TIFFGetField(file, TIFFTAG_IMAGEDESCRIPTION, &text) ? strdup(text) : NULL;
+  *samples = read_layout(file).samples;
+  if (text != NULL) *frames = count_frames(file, &from);
+  TIFFClose(file);
+  if (from.error[0] == '\0') return text;
+  free(text);
+  return NULL;
+}
+
+int heatsweep_tiff_read(const uint8_t *bytes, size_t count, heatsweep_options options, heatsweep_image *image) {
+  source from = {bytes, count, 0, ""};
+  TIFF *file = open_file(&from);
   int is_read = file != NULL && read_file(file, &from, &options, image);
   if (file != NULL) TIFFClose(file);
   if (is_read) return 1;

@@ -354,7 +354,7 @@ extension PixelStack {
   /// - Precondition: the stack is as it was read for the entry.
   fileprivate func hash(of entry: ManifestEntry) throws -> UInt64 {
     // The pixels of an image file depend on `size`, since it may be reduced while it is decoded.
-    if case .image(let url) = entry.pixels, dicomFrames.isEmpty {
+    if case .image(let url) = entry.pixels, dicomFrames.isEmpty, part == nil {
       guard let data = try? Data(contentsOf: url) else {
         throw DatasetError(entry.location, "cannot read the file").caused(by: .missingFile)
       }

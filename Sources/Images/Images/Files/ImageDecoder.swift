@@ -6,6 +6,9 @@ package struct DecodedImage: Sendable {
   /// The number of images of this size in a DICOM or TIFF file, which are the slices of a volume.
   package private(set) var frameCount = 1
 
+  /// The frames of each volume, if the header of a TIFF file states them.
+  private var statedVolumes: [[Int]]?
+
   package var height: Int
   package var width: Int
 
@@ -148,7 +151,8 @@ package enum ImageDecoder {
     }
     let options = heatsweep_options(
       max_samples: Limits.elements, min_width: UInt32(clamping: minSize.width),
-      min_height: UInt32(clamping: minSize.height), scales_jpeg: scalesJPEG, keeps_indices: keepsIndices)
+      min_height: UInt32(clamping: minSize.height), scales_jpeg: scalesJPEG, keeps_indices: keepsIndices,
+      has_channels: false)
     return try format.decode(bytes, options)
   }
 }
@@ -170,7 +174,8 @@ extension DecodedImage {
   /// - Parameter image: the result of a function of `CImageFormats`. Its samples are released.
   init(_ image: heatsweep_image, of bytes: FileBytes, problem: String) throws(ImageFileError) {
     guard let samples = image.samples else {
-      throw bytes.failure("\(problem)\(String(cArray: image.message))".inOneLine)
+      let reason = "\(problem)\(String(cArray: image.message))".inOneLine
+      throw image.is_unsupported == 1 ? bytes.unsupported(reason) : bytes.failure(reason)
     }
     defer { free(samples) }
     let whiteLevel: Int? =
@@ -240,6 +245,29 @@ extension DecodedImage {
   /// Sets `values`, without copying a single frame, which may be large.
   mutating func join(frames: [[Float]]) {
     values = frames.count == 1 ? frames[0] : frames.flatMap(\.self)
+  }
+
+  /// The frames of each volume; `nil` unless a header states them.
+  package var volumes: [[Int]]? { dicom?.volumes ?? statedVolumes }
+
+  /// Orders the frames as `TIFFLayout.volumes` does. Several channels become red, green and blue.
+  mutating func arrange(_ volumes: [[[Int]]]) {
+    let pages = frames(of: values)
+    let slices = volumes.joined().map { channels in
+      if channels.count == 1 { return pages[channels[0]] }
+      var colors = [Float](repeating: 0, count: 3 * pages[0].count)
+      for (color, page) in channels.enumerated() {
+        for (pixel, value) in pages[page].enumerated() { colors[3 * pixel + color] = value }
+      }
+      return colors
+    }
+    channels = slices[0].count / (height * width)
+    frameCount = slices.count
+    join(frames: slices)
+    statedVolumes = volumes.reduce(into: [[Int]]()) { all, volume in
+      let start = all.last?.last.map { $0 + 1 } ?? 0
+      all.append(Array(start..<start + volume.count))
+    }
   }
 
   package func selecting(frames indices: [Int]) -> DecodedImage {

@@ -3,6 +3,7 @@ import CImageFormats
 enum TIFF: DecodableImageFormat {
   static let name = "TIFF"
   static let fileExtensions = ["tif", "tiff"]
+  static let problem = "the TIFF file cannot be read: "
 
   /// The byte order, then 42 or, for files of more than 4 GB, 43.
   private static let prefixes: [[UInt8]] = [
@@ -18,6 +19,15 @@ enum TIFF: DecodableImageFormat {
   }
 
   static func decode(_ bytes: FileBytes, _ options: heatsweep_options) throws(ImageFileError) -> DecodedImage {
-    try DecodedImage(bytes, options, problem: "the TIFF file cannot be read: ", by: heatsweep_tiff_read)
+    let layout = try TIFFLayout(bytes)
+    var options = options
+    options.has_channels = layout?.hasChannels == true
+    var image = try DecodedImage(bytes, options, problem: problem, by: heatsweep_tiff_read)
+    guard let volumes = layout?.volumes else { return image }
+    guard image.channels == 1 || volumes[0][0].count == 1 else {
+      throw bytes.unsupported("\(problem)its \(volumes[0][0].count) channels are in color; save them as gray values")
+    }
+    image.arrange(volumes)
+    return image
   }
 }

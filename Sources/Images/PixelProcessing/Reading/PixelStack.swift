@@ -111,7 +111,7 @@ package struct PixelStack {
 package enum StackReader {
   /// Reads an image, or all slices of a volume, with masks. See `ImageDecoder.read` for `target`. JPEG files are
   /// scaled unless the settings have `rules`.
-  /// - Returns: one stack or, for a DICOM file with several volumes, a stack per volume.
+  /// - Returns: one stack or, for a file with several volumes, a stack per volume.
   /// - Throws: `DatasetError`, with a `defect` if the entry's files are at fault.
   package static func read(
     _ entry: ManifestEntry, reducingTo target: PixelSize? = nil, settings: DatasetSettings? = nil
@@ -145,37 +145,38 @@ package enum StackReader {
     case .array(let url):
       let array = try withErrorLocation(location) { try NumPyArray(contentsOf: url) }
       let shape = array.shape
-      let hasChannels = shape.count == 3 && [1, 3, 4].contains(shape[2])
+      let hasChannels = shape.count == 3 && (1...4).contains(shape[2])
       guard !array.isString, shape.count == 2 || hasChannels, !shape.contains(0) else {
         throw DatasetError(
           location, expected: "a numeric array, rows x columns or rows x columns x 1 or 3, in \(quoted(entry.name))",
           found: array.shapeDescription
         ).caused(by: .unsupportedFile)
       }
-      var values = try withErrorLocation(location) { try array.imageValues() }
-      var channels = shape.count == 3 ? shape[2] : 1
-      if channels == 4 {
-        values = try colors(ofOpaque: values, location)
-        channels = 3
-      }
-      let size = PixelSize(rows: shape[0], columns: shape[1])
-      return [try stack(array.isUInt8 ? .uint8 : .unknown, size, channels, [values], location)]
+      let values = try withErrorLocation(location) { try array.imageValues() }
+      return [try stack(values, of: array, PixelSize(rows: shape[0], columns: shape[1]), location)]
     case .arrayEntry(let array, let index):
-      let values = try array.values(at: index)
-      return [try stack(array.array.isUInt8 ? .uint8 : .unknown, array.size, array.channels, [values], location)]
+      return [try stack(array.values(at: index), of: array.array, array.size, location)]
     case .volume(let url): return [try volume(url, location)]
     }
   }
 
-  /// Returns the RGB values of RGBA pixels. An array does not say which alpha is opaque, so it must be a usual one.
-  private static func colors(ofOpaque values: [Float], _ location: String) throws -> [Float] {
-    let alpha = values[3]
-    guard [1, 255, 65_535].contains(alpha), stride(from: 3, to: values.count, by: 4).allSatisfy({ values[$0] == alpha })
-    else {
-      throw DatasetError(location, "the fourth channel is no opaque alpha channel; remove it, or save a PNG file")
-        .caused(by: .unsupportedFile)
+  /// Removes alpha, the last of 2 or 4 channels. An array does not say which is opaque, so it must be a usual one.
+  private static func stack(
+    _ values: [Float], of array: NumPyArray, _ size: PixelSize, _ location: String
+  ) throws -> PixelStack {
+    let channels = values.count / (size.rows * size.columns)
+    let bitDepth: BitDepth = array.isUInt8 ? .uint8 : .unknown
+    guard channels.isMultiple(of: 2) else { return try stack(bitDepth, size, channels, [values], location) }
+    let alphas = Set(stride(from: channels - 1, to: values.count, by: channels).map { values[$0] })
+    guard [[1], [255], [65_535]].contains(alphas) else {
+      let last = channels == 2 ? "second" : "fourth"
+      throw DatasetError(
+        location, "the \(last) channel is no opaque alpha channel; save 1 or 3 channels, or a PNG file"
+      )
+      .caused(by: .unsupportedFile)
     }
-    return values.indices.filter { $0 % 4 < 3 }.map { values[$0] }
+    let colors = values.indices.filter { $0 % channels < channels - 1 }.map { values[$0] }
+    return try stack(bitDepth, size, channels - 1, [colors], location)
   }
 
   package static func series(_ urls: [URL], _ location: String) throws -> PixelStack {
@@ -186,7 +187,7 @@ package enum StackReader {
   }
 
   private static func volumes(in image: DecodedImage, _ location: String) throws -> [PixelStack] {
-    guard let volumes = image.dicom?.volumes, volumes.count > 1 else { return [try stack(image, location)] }
+    guard let volumes = image.volumes, volumes.count > 1 else { return [try stack(image, location)] }
     let text = "its \(image.frameCount) frames are read as \(volumes.count) volumes, by their stacks and positions"
     return try volumes.map { frames in
       var stack = try stack(image.selecting(frames: frames), location)
@@ -284,12 +285,14 @@ package enum StackReader {
 extension PixelStack {
   /// Creates the volume of some images, of which there is at least one. A slice without a mask gets an empty one,
   /// unless none has a mask.
-  package init(joining images: [PixelStack], location: String) throws {
+  package init(joining stored: [PixelStack], location: String) throws {
+    let images = Self.storedAlike(stored)
     self = images[0]
-    let formats = images.map { "\($0.size) \($0.fullSize) \($0.channels) \($0.bitDepth) \($0.dicomFrames.count)" }
-    guard Set(formats).count == 1 else {
-      throw DatasetError(location, "the slices of the volume differ in size, color or type").caused(
-        by: .unsupportedFile)
+    let formats = images.map { "\($0.size) \($0.fullSize) \($0.bitDepth) \($0.dicomFrames.count)" }
+    if let other = formats.firstIndex(where: { $0 != formats[0] }) {
+      let difference = images[other].fullSize == fullSize ? "type" : "size, \(fullSize) and \(images[other].fullSize)"
+      throw DatasetError(location, "the slices of the volume differ in \(difference); save slice \(other) like slice 0")
+        .caused(by: .unsupportedFile)
     }
     isVolume = true
     slices = images.flatMap(\.slices)
@@ -301,6 +304,32 @@ extension PixelStack {
     hasConsistentMaskPosition = images.allSatisfy(\.hasConsistentMaskPosition)
     lostMaskValues = []
     if !dicomFrames.isEmpty { setFrames(images.flatMap(\.dicomFrames)) }
+  }
+
+  /// Gives slices the same channels and, if all of them hold the 256 levels of bytes, the same type.
+  private static func storedAlike(_ stored: [PixelStack]) -> [PixelStack] {
+    var images = stored
+    if Set(images.map(\.channels)).count > 1 {
+      let channels = images.allSatisfy { $0.values(picking: min) == $0.values(picking: max) } ? 1 : 3
+      for (index, image) in stored.enumerated() where image.channels != channels {
+        images[index].slices =
+          channels == 1 ? image.values(picking: max) : image.slices.map { $0.flatMap { [$0, $0, $0] } }
+        images[index].channels = channels
+      }
+    }
+    guard Set(images.map(\.bitDepth)).count > 1 else { return images }
+    let bytes = images.compactMap { image -> PixelStack? in
+      var image = image
+      // 65,535 is 257 x 255.
+      let steps: [Float] = image.bitDepth == .uint16 ? [1, 257] : [1]
+      let step = steps.first { step in image.slices.joined().allSatisfy { UInt8(exactly: $0 / step) != nil } }
+      guard let step else { return nil }
+      image.slices = image.slices.map { $0.map { $0 / step } }
+      // Gray DICOM frames have windows.
+      image.bitDepth = image.channels == 1 && !image.dicomFrames.isEmpty ? .unknown : .uint8
+      return image
+    }
+    return bytes.count == images.count ? bytes : images
   }
 
   /// Takes the geometry and the range of values from the frame of each slice.

@@ -34,6 +34,8 @@ typedef struct {
   /* For masks: keeps gray values and palette indices as stored. Otherwise, palettes become RGB, and gray values of less
    * than 8 bits are scaled. */
   bool keeps_indices;
+  /* TIFF: the header states channels, so that a palette only tints one, and a second sample is one. */
+  bool has_channels;
 } heatsweep_options;
 
 /* A decoded image. */
@@ -72,6 +74,12 @@ int heatsweep_png_read(const uint8_t *bytes, size_t count, heatsweep_options opt
 int heatsweep_jpeg_read(const uint8_t *bytes, size_t count, heatsweep_options options, heatsweep_image *image);
 int heatsweep_tiff_read(const uint8_t *bytes, size_t count, heatsweep_options options, heatsweep_image *image);
 int heatsweep_webp_read(const uint8_t *bytes, size_t count, heatsweep_options options, heatsweep_image *image);
+
+/*
+ * Returns the description of a TIFF file, to be released by free(); NULL if it has none, or its list of pages is
+ * damaged. With one, it sets the number of frames, and the samples per pixel of the first page.
+ */
+char *heatsweep_tiff_describe(const uint8_t *bytes, size_t count, uint32_t *frames, uint16_t *samples);
 
 /* A PNG file in memory. */
 typedef struct {
