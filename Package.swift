@@ -64,9 +64,13 @@ let images = group(
     .target(
       name: "DatasetSources", dependencies: ["Documents", "Files", "Images", "Parallelism", "Processes"]),
     .target(
+      name: "Columns",
+      dependencies: ["DatasetSources", "Documents", "Images", "Parallelism", "PixelProcessing", "Processes"]),
+    .target(
       name: "Datasets",
       dependencies: [
-        "DatasetSources", "Documents", "Files", "Images", "Parallelism", "PixelProcessing", "Processes", "Randomness",
+        "Columns", "DatasetSources", "Documents", "Files", "Images", "Parallelism", "PixelProcessing", "Processes",
+        "Randomness",
         "Statistics",
       ]),
     .target(name: "Demos", dependencies: ["DatasetSources", "Datasets", "Images", "Randomness"]),
@@ -431,11 +435,11 @@ let package = Package(
 )
 
 // `scripts/run` and `scripts/test` build with -Onone, which saves minutes. These modules are optimized in every build,
-// since they loop over pixels, tensors, observations or trials. Such loops do not belong in other modules.
+// since they loop over pixels, cells, tensors, observations or trials. Such loops do not belong in other modules.
 let optimized = [
-  "Attribution", "Autodiff", "Coordination", "Demos", "Documents", "Evaluation", "Images", "Masking", "Microkernels",
-  "Mitigations", "Models", "Networks", "Parallelism", "PixelProcessing", "PyTorch", "Randomness", "SQLite", "Search",
-  "Statistics",
+  "Attribution", "Autodiff", "Columns", "Coordination", "Demos", "Documents", "Evaluation", "Images", "Masking",
+  "Microkernels", "Mitigations", "Models", "Networks", "Parallelism", "PixelProcessing", "PyTorch", "Randomness",
+  "SQLite", "Search", "Statistics",
   // Tests that generate images, simulate clusters or compute their expected results.
   "CardiacMRITests", "KernelsTests", "RandomnessTests", "StatisticsTests", "StudyTestKit", "TestKit",
 ]

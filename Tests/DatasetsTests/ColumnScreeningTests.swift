@@ -52,6 +52,16 @@ import Testing
     #expect(screening.unscreened == ["source"])
   }
 
+  @Test func `each column of a wide table keeps its own values`() throws {
+    let columns = (0..<300).map { number -> Column in ("gene\(number)", { $0 == 39 ? "NA" : "\(100 * number + $0).5" })
+    }
+    let values = Dictionary(uniqueKeysWithValues: try screening(columns).columns.map { ($0.name, $0.values) })
+    for number in 0..<300 {
+      let median = "\(100 * number + 19).5"
+      #expect(values["gene\(number)"] == ["up to \(median)", "above \(median)", "unknown"])
+    }
+  }
+
   @Test func `associated column is listed with its counts, and the others by name`() throws {
     let columns: [Column] = [
       ("side", { $0 % 4 < 2 ? "left" : "right" }), Self.column("Marks", "Yes", "No"), ("Resolution", { _ in "32x32" }),

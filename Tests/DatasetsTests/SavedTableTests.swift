@@ -38,7 +38,11 @@ import Testing
   }
 
   /// Has shared and inline strings, and leaves out empty cells and rows. A cell such as ` t='b'>` is XML.
-  private func workbook(of rows: [[String]], using random: inout RandomGenerator) -> Data {
+  private func workbook(
+    of rows: [[String]], formats: [String] = [], book: String = "", using random: inout RandomGenerator
+  ) -> Data {
+    let codes = formats.enumerated().map { "<numFmt numFmtId='\(164 + $0)' formatCode='\($1)'/>" }
+    let styles = ["<xf/>"] + formats.indices.map { "<xf numFmtId='\(164 + $0)'/>" }
     var strings: [String] = []
     let lines = rows.enumerated().map { line, cells in
       let texts = zip("ABCDEFGHIJ", cells).filter { !$1.isEmpty }.map { letter, cell in
@@ -53,13 +57,14 @@ import Testing
     }
     let parts = [
       "workbook.xml":
-        "<x:workbook xmlns:x='x' xmlns:r='r'><x:sheets><x:sheet name='A' r:id='1'/></x:sheets></x:workbook>",
+        "<x:workbook xmlns:x='x' xmlns:r='r'><x:sheets><x:sheet name='A' r:id='1'/></x:sheets>\(book)</x:workbook>",
       "_rels/workbook.xml.rels": """
-      <Relationships><Relationship Id='1' Target='a.xml'/>\
+      <Relationships><Relationship Id='1' Target='a.xml'/><Relationship Id='3' Type='x/styles' Target='c.xml'/>\
       <Relationship Id='2' Type='x/sharedStrings' Target='/xl/b.xml'/></Relationships>
       """,
       "a.xml": "<worksheet><sheetData>\(lines.joined())</sheetData></worksheet>",
       "b.xml": "<sst>\(strings.joined())</sst>",
+      "c.xml": "<styleSheet><numFmts>\(codes.joined())</numFmts><cellXfs>\(styles.joined())</cellXfs></styleSheet>",
     ]
     return NumPyWriter.archive(of: parts.map { ("xl/\($0)", Data($1.utf8)) })
   }
@@ -158,6 +163,131 @@ import Testing
     let rows = ["<v>0</v>", "<v>1</v>", "", "<v/>"].map { ["1.png", " t='b'>\($0)"] }
     let table = try read(workbook(of: [["image", "label"]] + rows, using: &random))
     #expect(table.map { $0[1] } == ["label", "FALSE", "TRUE", "", ""])
+  }
+
+  /// XlsxWriter stores 0 for a formula, and asks for a calculation.
+  @Test(
+    arguments: [
+      (" t='str'><f>A1</f>", false, nil), (" t='e'><f>A1</f><v/>", false, nil), (" t='s'><f>A1</f>", false, nil),
+      (" t='inlineStr'><f>A1</f>", false, nil), (" t='n'><f>A1</f><v>0</v>", true, nil),
+      (" t='str'><f>A1</f><v/>", false, ""), (" t='n'><f>A1</f><v>0</v>", false, "0"),
+      (" t='n'><f>A1</f><v>3</v>", true, "3"),
+    ] as [(String, Bool, String?)])
+  func `formula needs a result, whatever its type`(cell: String, asksForCalculation: Bool, result: String?) throws {
+    var random = RandomGenerator(seed: 1)
+    let book = asksForCalculation ? "<x:calcPr fullCalcOnLoad='1'/>" : ""
+    let data = workbook(of: [["image", "label"], ["1.png", cell]], book: book, using: &random)
+    if let result {
+      #expect(try read(data)[1][1] == result)
+    } else {
+      #expect { try read(data) } throws: { "\($0)".contains("\"B2\", found a formula that was never calculated") }
+    }
+  }
+
+  @Test(arguments: [
+    ("\"IMG_\"0000", "7", "IMG_0007", "7"), ("000\\-00", "1234", "012-34", "1234"), ("\"P\"General", "12", "P12", "12"),
+    ("0.00", "1.1", "1.10", "1.1"), ("0\".png\"", "123", "123.png", "123"), ("#,##0", "1200", "1200", "1200"),
+    ("0_);[Red]\\(0\\)", "7", "7", "7"), ("00", "2.5", "2.5", "2.5"), ("0%", "0.5", "0.5", "0.5"),
+  ])
+  func `number format changes a name, but no value`(code: String, stored: String, name: String, value: String) throws {
+    try ImageFolder.withNoise([]) { folder in
+      var random = RandomGenerator(seed: 1)
+      let rows = [["image"], [" t='n' s='1'><v>\(stored)</v>"]]
+      try folder.write(workbook(of: rows, formats: [code], using: &random), to: "t.xlsx")
+      let row = try CSVTable.read(folder.url.appending(path: "t.xlsx").path).rows[0]
+      #expect(row.name(at: 0) == name && row.cells == [value])
+    }
+  }
+
+  @Test(arguments: ["", "images: '{id}.png'\ncolumns: {id: image}"])
+  func `files and patients are named as a workbook shows them`(pattern: String) throws {
+    try ImageFolder.withNoise((0..<20).map { "IMG_\($0).png" }) { folder in
+      var random = RandomGenerator(seed: 1)
+      let cell = { (number: Int, style: Int) in " t='n' s='\(style)'><v>\(number)</v>" }
+      let rows =
+        [["image", "patient", "label"]] + (0..<20).map { [cell($0, 1), cell($0 / 2, 2 + $0 % 2), cell($0 % 2, 2)] }
+      try folder.write(workbook(of: rows, formats: ["\"IMG_\"0", "\"A\"0", "\"B\"0"], using: &random), to: "t.xlsx")
+      let dataset = try folder.prepare("table: t.xlsx\n\(pattern)")
+      #expect(dataset.account.size == "20 images of 20 patients" && dataset.labels["IMG_3.png"] == "1")
+      try folder.write(workbook(of: rows, formats: ["yyyymmdd"], using: &random), to: "t.xlsx")
+      #expect(folder.message("table: t.xlsx\n\(pattern)")?.contains("The cell has a number format") == true)
+    }
+  }
+
+  /// The bytes are those of Python's `str.encode`.
+  @Test(
+    arguments: [
+      ("shift_jis", "表\\~", [0x95, 0x5C, 0x5C, 0x7E]), ("SJIS", "〜\\", [0x81, 0x60, 0x5C]), ("latin-1", "é", [0xE9]),
+      ("utf-8-sig", "é", [0xC3, 0xA9]), ("mac_roman", "é", [0x8E]), ("euc_kr", "가", [0xB0, 0xA1]),
+      ("koi8_r", "я", [0xD1]), ("iso8859_15", "€", [0xA4]), ("1252", "€", [0x80]),
+    ] as [(String, String, [UInt8])])
+  func `encodings have the names and the letters of pandas`(encoding: String, text: String, bytes: [UInt8]) throws {
+    #expect(try read(Data("label\n".utf8) + bytes, encoding: encoding) == [["label"], [text]])
+  }
+
+  @Test func `row with an empty path is left out`() throws {
+    try ImageFolder.withNoise((0..<20).map { "\($0).png" }) { folder in
+      try folder.write("image,label", [",1"] + (0..<20).map { "\($0).png,\($0 % 2)" }, to: "t.csv")
+      let omissions = try folder.prepare("table: t.csv").account.omissions
+      #expect(
+        omissions == ["Left out 1 of 21 rows of the table, whose images are absent, such as the empty cell in line 2."])
+    }
+  }
+
+  @Test(arguments: ["", "images: img/*", "images: '{folder}/{id}.png'\ncolumns: {id: image}"])
+  func `capitals are ignored, unless a file or a row has them exactly`(pattern: String) throws {
+    try ImageFolder.withNoise((0..<20).map { "img/Scan-\($0).png" } + ["img/a.png", "img/b.png", "img/B.png"]) {
+      folder in
+      let rows = (0..<20).map { "IMG/SCAN-\($0).png,\($0 % 2)" } + ["img/A.png,0", "img/a.png,1", "img/b.png,1"]
+      try folder.write("image,label", rows, to: "t.csv")
+      try folder.write("scan-0\nscan-1\nb", to: "test.txt")
+      let dataset = try folder.prepare("table: t.csv\nsplit: {test: test.txt}\n\(pattern)")
+      let labels = Dictionary(uniqueKeysWithValues: dataset.labels.map { (String($0.trimmingPrefix("img/")), $1) })
+      #expect(labels.count == 22 && labels["Scan-3.png"] == "1" && labels["a.png"] == "1" && labels["B.png"] == nil)
+      #expect(dataset.names[.test]?.count == 3)
+    }
+  }
+
+  @Test(arguments: [
+    ("", "FILE LABEL", "columns: {image: 1, label: 2}"), ("image label\n", "FILE LABEL", ""),
+    ("", "P7 \"FILE\" LABEL site", "columns: {image: 2, label: 3}"),
+  ])
+  func `names in a list with spaces may have spaces`(header: String, line: String, columns: String) throws {
+    let paths = (0..<20).map { $0 % 3 == 0 ? "my scan (\($0)).png" : "\($0).png" }
+    try ImageFolder.withNoise(paths) { folder in
+      let lines = paths.indices.map { line.replacing("FILE", with: paths[$0]).replacing("LABEL", with: "\($0 % 2)") }
+      try folder.write(header + lines.joined(separator: "\n"), to: "t.txt")
+      let labels = try folder.prepare("table: t.txt\n\(columns)").labels
+      #expect(labels == Dictionary(uniqueKeysWithValues: paths.indices.map { (paths[$0], "\($0 % 2)") }))
+    }
+  }
+
+  @Test(arguments: [".png", ""]) func `irregular line of a list with spaces is named`(suffix: String) throws {
+    try ImageFolder.withNoise(["0.png"]) { folder in
+      try folder.write((0..<20).map { "\($0 == 7 ? "case " : "P")\($0) \($0)\(suffix) ill\n" }.joined(), to: "t.txt")
+      #expect(
+        folder.message("table: t.txt\ncolumns: {patient: 1, image: 2, label: 3}")
+          == "t.txt line 8: expected 3 cells, as in line 1, found 4; write a cell that is empty or has spaces in "
+          + "quotation marks")
+    }
+  }
+
+  @Test(arguments: ["PN N.png ill siteA", "N.png 0 12 40", "N\t1", "0,N.png,ill"])
+  func `list of a split may have further columns`(line: String) throws {
+    let rows = { (number: Int) -> [String] in ["\(number % 2)"] }
+    try withTable("label", rows) { folder in
+      try folder.write((50..<60).map { line.replacing("N", with: "\($0)") + "\n" }.joined(), to: "test.txt")
+      let names = try folder.prepare("table: t.csv\nsplit: {test: test.txt}").names[.test]
+      #expect(names == (50..<60).map { "images/\($0).png" })
+    }
+  }
+
+  @Test func `list of a split with two columns of numbers is refused`() throws {
+    let rows = { (number: Int) -> [String] in ["\(number % 2)"] }
+    try withTable("label", rows) { folder in
+      try folder.write((0..<10).map { "\($0) \($0 + 50)\n" }.joined(), to: "test.txt")
+      #expect(folder.message("table: t.csv\nsplit: {test: test.txt}")?.contains("not clear which column") == true)
+    }
   }
 
   @Test func `stated encoding loses no letter, and garbles no UTF-8`() throws {

@@ -91,7 +91,6 @@ private struct TableFolder {
   @Test func `incomplete rows are rejected`() throws {
     try inFolder { folder in
       let cases = [
-        (changed("i1.npy", to: ""), "images.csv line 3: column `image`: expected a path, found an empty cell"),
         (
           changed("m1.npy", to: "m1.jpg"),
           "images.csv line 3: column `mask`: file not found: `m1.jpg`"

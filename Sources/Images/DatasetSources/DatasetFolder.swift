@@ -24,9 +24,9 @@ struct DatasetFolder {
     throw missingFileError(path, location: location)
   }
 
-  func missingFileError(_ path: String, location: String) -> DatasetError {
-    let link = Self.danglingLinkMessage(url(of: path))
-    return DatasetError(location, link ?? "file not found: \(quoted(path))").caused(by: .missingFile)
+  func missingFileError(_ path: String, location: String, advice: String = "") -> DatasetError {
+    let cause = path.isEmpty ? "expected a path, found an empty cell" : Self.danglingLinkMessage(url(of: path))
+    return DatasetError(location, cause ?? "file not found: \(quoted(path))\(advice)").caused(by: .missingFile)
   }
 
   /// Returns an error message if a file is a symbolic link whose target does not exist.

@@ -11,28 +11,21 @@ package struct ImageNameList {
   package var names: [String] { cells(in: column) }
 
   /// Of a table, takes the column with file names, or else one with a name such as `image_id`, or else the first.
-  package init(path: String) throws {
-    if CSVTable.hasTableExtension(path) {
-      table = try CSVTable.read(path) {
-        !CSVTable.containsImageName($0) && !$0.allSatisfy { $0.contains(where: \.isNumber) }
-      }
-    } else {
-      let text = try withErrorLocation(path) {
-        try DocumentFile.text(path: path, expected: "a list of images", limit: .tableBytes)
-      }
-      let lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
-      var list = CSVTable(file: path, columns: [FieldName.image], rows: lines.map { [Self.name(inLine: $0)] })
-      // A list has no header.
-      for index in list.rows.indices { list.rows[index].line -= 1 }
-      list.rows.removeAll { $0.cells == [""] }
-      table = list
+  package init(path: String, of images: ImageNameIndex) throws {
+    guard CSVTable.hasTableExtension(path) else {
+      table = try withErrorLocation(path) { try Self.table(ofList: path, images: images) }
+      column = 0
+      return
+    }
+    table = try CSVTable.read(path) {
+      !CSVTable.containsImageName($0) && !$0.allSatisfy { $0.contains(where: \.isNumber) }
     }
     let withFiles = zip(table.columns, table.rows.first?.cells ?? []).map { CSVTable.containsImageName([$1]) ? $0 : "" }
     let titles = withFiles.allSatisfy(\.isEmpty) ? table.columns : withFiles
     column = TableColumns.suggestion(for: FieldName.image, among: titles) ?? titles.firstIndex { !$0.isEmpty } ?? 0
   }
 
-  private func cells(in column: Int) -> [String] { table.rows.map { trimmed($0.cells[column]) } }
+  private func cells(in column: Int) -> [String] { table.rows.map { $0.name(at: column) } }
 
   /// Returns the name in each row, and makes sure that these are from the right column.
   /// - Parameter stated: the column of the images in the dataset's own table. Unless this table has file names, the
@@ -40,20 +33,16 @@ package struct ImageNameList {
   /// - Throws: `DatasetError` if the names could as well be in another candidate. That happens if the images are
   ///   numbered, and so are the rows or the patients.
   func names(of images: ImageNameIndex, inColumn stated: String?) throws -> [String] {
-    func imageCount(of names: [String]) -> Int {
-      Set(names).count { (try? images.indices(of: $0, location: ""))?.isEmpty == false }
-    }
-
     if CSVTable.containsImageName(Array(self.names.prefix(1))) { return self.names }
     let isTitled = table.columns[column].lowercased().contains(/(?:^|[^a-z])(?:image|img|file)/)
     let declared = [stated.flatMap { TableColumns.index(of: $0, among: table.columns) }, isTitled ? column : nil]
       .compactMap(\.self)
     let candidates = declared.isEmpty ? [column] + table.namedColumns : declared
     let names = cells(in: candidates[0])
-    let count = imageCount(of: names)
+    let count = images.matchCount(of: names)
     let rival = candidates.first {
       // Two thirds as many matches suffice, since the right column may lack some images.
-      cells(in: $0) != names && 3 * imageCount(of: cells(in: $0)) > 2 * count
+      cells(in: $0) != names && 3 * images.matchCount(of: cells(in: $0)) > 2 * count
     }
     guard let rival else { return names }
     throw DatasetError(
@@ -64,9 +53,29 @@ package struct ImageNameList {
       """)
   }
 
-  /// Returns a line without the class that may follow the name of a file, as in `cat/1.png 0`.
-  private static func name(inLine line: Substring) -> String {
-    let start = line.lastIndex(where: \.isWhitespace).map { trimmed(line[..<$0]) } ?? ""
-    return CSVTable.containsImageName([start]) ? start : trimmed(line)
+  /// Returns a column for each word at which the names may begin, that with the most images first. Names may have
+  /// spaces, and other cells may stand around them, as in `P7 scan (2).png ill`.
+  private static func table(ofList path: String, images: ImageNameIndex) throws -> CSVTable {
+    let text = try DocumentFile.text(path: path, expected: "a list of images", limit: .tableBytes)
+    let lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
+    let words = lines.map { $0.split { $0.isWhitespace || $0 == "," || $0 == ";" } }
+    var readings = [(title: "line", names: lines.map(trimmed))]
+    let width = min(words.map(\.count).max() ?? 0, 10)
+    for start in 0..<width where width > 1 {
+      let names = zip(lines, words).map { line, words in
+        guard start < words.count else { return "" }
+        let last = words[start...].first { CSVTable.containsImageName([String($0)]) } ?? words[start]
+        return String(line[words[start].startIndex..<last.endIndex])
+      }
+      readings.append(("word \(start + 1)", names))
+    }
+    let counts = width > 1 ? readings.map { Double(images.matchCount(of: $0.names)) } : [0]
+    readings = descendingOrder(of: counts).map { readings[$0] }
+    let rows = lines.indices.map { line in readings.map { $0.names[line] } }
+    var list = CSVTable(file: path, columns: readings.map(\.title), rows: rows)
+    // A list has no header.
+    for index in list.rows.indices { list.rows[index].line -= 1 }
+    list.rows.removeAll { $0.cells.allSatisfy(\.isEmpty) }
+    return list
   }
 }

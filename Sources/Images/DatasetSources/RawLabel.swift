@@ -1,3 +1,5 @@
+import Documents
+
 /// A distinct value in the label column of a table, and how it is interpreted.
 package struct RawLabel: Codable, Sendable, Equatable {
   package enum Outcome: Codable, Sendable, Hashable, Comparable {

@@ -93,7 +93,7 @@ package enum SplitFiles: Codable, Sendable, Equatable {
     let images = ImageNameIndex(manifest.entries)
     var values: [Int: String] = [:]
     for (field, path) in entries {
-      let list = try ImageNameList(path: path)
+      let list = try ImageNameList(path: path, of: images)
       let column = TableColumns.index(of: name, among: list.table.columns)
       if case .table = self, column == nil {
         throw DatasetError(path, expected: "a column `\(name)`", found: list.table.columns.quotedList())

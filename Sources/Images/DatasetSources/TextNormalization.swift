@@ -1,3 +1,4 @@
+import Documents
 import Images
 
 /// Normalizes cell values and parts of paths, so that different spellings of a value or a patient compare equal.
@@ -38,9 +39,18 @@ package enum TextNormalization {
   static func normalizedID(_ value: String) -> String {
     let file = ImageFileName(value)
     let text = file.fileExtension == nil ? value[...] : file.stem.split { $0 == "/" || $0 == "\\" }.last ?? ""
-    if let number = UInt(text.hasSuffix(".0") ? text.dropLast(2) : text) { return "\(number)" }
+    if let number = wholeNumber(String(text)) { return "\(number)" }
     // Names of splits are unified too, so that the folder `val` matches the cell `validation`.
     return DatasetSplit(name: value)?.rawValue ?? String(text)
+  }
+
+  /// Returns 7 for `007` and `7.00`.
+  static func wholeNumber(_ text: String) -> UInt? { UInt(text.dropLast(zeroFractionLength(of: text))) }
+
+  /// Whether two paths have a name or a folder, counted from their ends, that differs only in capitals.
+  static func differInCapitals(_ first: String, _ second: String) -> Bool {
+    let names = [first, second].map { ImageFileName($0).stem.split { $0 == "/" || $0 == "\\" }.reversed() }
+    return zip(names[0], names[1]).contains { $0 != $1 && $0.lowercased() == $1.lowercased() }
   }
 
   /// Removes leading zeros and a trailing `.0` from the number at the end of a text. Other decimals are kept, since

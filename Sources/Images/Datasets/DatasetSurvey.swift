@@ -1,3 +1,4 @@
+import Columns
 import DatasetSources
 import Foundation
 import Images

@@ -4,10 +4,13 @@ import Processes
 
 extension CSVTable.Row {
   /// Returns the rows of a text, which may differ in their numbers of cells. Empty lines are no rows.
-  package static func all(in data: Data, file: String, encoding: String? = nil) throws -> [Self] {
+  /// - Parameter areSeveral: whether a row, split at spaces, must be several cells, even if other rows differ from it.
+  package static func all(
+    in data: Data, file: String, encoding: String? = nil, areSeveral: ([String]) -> Bool = { _ in false }
+  ) throws -> [Self] {
     let advice = ", or for a `table` set its `encoding`, such as `cp1252`"
     let text = try DocumentFile.utf8(of: data, path: file, encoding: encoding, advice: advice)
-    let delimiter = delimiter(in: text)
+    let delimiter = delimiter(in: text, areSeveral: areSeveral)
     try DocumentFile.check(.tableCells, counting: "\(Unicode.Scalar(delimiter))\n\r", in: text, path: file)
     let reader = CSVReader(file: file, delimiter: delimiter)
     try reader.read(text)
@@ -15,22 +18,26 @@ extension CSVTable.Row {
   }
 
   /// Returns the tab, semicolon or comma that gives most of the first rows the same number of cells, at least two.
-  /// Spaces are common within cells, and so count only without such a delimiter, and if they fit all these rows.
-  private static func delimiter(in text: Data) -> UInt8 {
-    func fit(of delimiter: UInt8) -> (rowCount: Int, width: Int, isComplete: Bool) {
+  /// Spaces are common within cells, and so count only without such a delimiter, and if they fit all these rows
+  /// or the cells of one `areSeveral`.
+  private static func delimiter(in text: Data, areSeveral: ([String]) -> Bool) -> UInt8 {
+    func sample(_ delimiter: UInt8) -> [[String]] {
       let reader = CSVReader(file: "", delimiter: delimiter)
       // The error of the best delimiter is reported when all rows are read.
       try? reader.read(text, maxRows: CSVTable.sampleSize)
-      let counts = Dictionary(reader.rows.map { ($0.cells.count, 1) }, uniquingKeysWith: +)
-      guard let usual = counts.max(by: { ($0.value, $0.key) < ($1.value, $1.key) }), usual.key > 1 else {
-        return (0, 1, false)
-      }
-      return (usual.value, usual.key, counts.count == 1)
+      return reader.rows.map(\.cells)
+    }
+
+    func fit(of delimiter: UInt8) -> (rowCount: Int, width: Int) {
+      let counts = Dictionary(sample(delimiter).map { ($0.count, 1) }, uniquingKeysWith: +)
+      return counts.map { (rowCount: $1, width: $0) }.max { $0 < $1 } ?? (0, 1)
     }
 
     let fits = "\t;,".utf8.map { (delimiter: $0, fit: fit(of: $0)) }.filter { $0.fit.width > 1 }
-    let best = fits.max { ($0.fit.rowCount, $0.fit.width) < ($1.fit.rowCount, $1.fit.width) }
-    return best?.delimiter ?? UInt8(ascii: fit(of: UInt8(ascii: " ")).isComplete ? " " : ",")
+    if let best = fits.max(by: { $0.fit < $1.fit }) { return best.delimiter }
+    let spaced = sample(UInt8(ascii: " "))
+    let isTable = spaced.allSatisfy { $0.count == max(spaced[0].count, 2) } || spaced.contains(where: areSeveral)
+    return UInt8(ascii: isTable ? " " : ",")
   }
 }
 
@@ -112,6 +119,7 @@ private final class CSVReader {
   private func endRow(at terminator: Int32) {
     // libcsv reports both halves of CR LF.
     let isSecondHalf = row.cells.isEmpty && terminator == CSV_LF && lastTerminator == CSV_CR
+    row.isSpaced = splitsAtSpaces
     if !row.cells.isEmpty, rows.count < maxRows { rows.append(row) }
     row = CSVTable.Row(file: row.file, line: row.line + lineBreaksInRow + (isSecondHalf ? 0 : 1), cells: [])
     lineBreaksInRow = 0

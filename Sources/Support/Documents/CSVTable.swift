@@ -9,8 +9,19 @@ package struct CSVTable: Equatable, Sendable {
     package var line: Int
     package var cells: [String]
 
+    /// By column, the cells of a workbook that have a number format, as it shows them; see `NumberFormat`.
+    package var shownCells: [Int: String] = [:]
+
+    /// Whether spaces have separated the cells.
+    package var isSpaced = false
+
     /// The file and the line, which identify the row even among those of several files.
     package var location: String { "\(file) line \(line)" }
+
+    /// Returns a cell that names a file or a patient. Unlike a label or a measurement, it is what its author sees.
+    package func name(at column: Int) -> String { trimmed(shownCells[column] ?? cells[column]) }
+
+    package func cells(at columns: [Int]) -> [String] { columns.map { cells[$0] } }
   }
 
   package var file: String
@@ -57,7 +68,8 @@ package struct CSVTable: Equatable, Sendable {
         let expected = "\(columns.count) cells, as in line \(first.line)"
         // R writes such tables.
         let cause = rows.allSatisfy { $0.cells.count == columns.count + 1 } ? " in each row; name every column" : ""
-        throw CSVError(file: file, line: row.line, expected: expected, found: "\(row.cells.count)\(cause)")
+        let fix = row.isSpaced ? "; write a cell that is empty or has spaces in quotation marks" : ""
+        throw CSVError(file: file, line: row.line, expected: expected, found: "\(row.cells.count)\(cause)\(fix)")
       }
       rows[index].cells.removeLast(row.cells.count - columns.count)
     }

@@ -14,6 +14,11 @@ extension Collection {
   }
 }
 
+/// Returns the indices from the largest value to the smallest. Equal values keep their order.
+package func descendingOrder(of values: [Double]) -> [Int] {
+  values.indices.sorted { values[$0] > values[$1] }
+}
+
 extension Array where Element: Hashable {
   /// For each element, the index of the first equal one.
   @inlinable package var firstIndices: [Int] {

@@ -41,8 +41,10 @@ package enum DocumentFile {
     ]
     let mark = marks.first { data.starts(with: $0.value) }
     let name = mark?.key ?? encoding ?? "UTF-8"
-    let converter = iconv_open("UTF-8", name)
-    guard Int(bitPattern: converter) != -1 else {
+    let key = lettersAndDigits(of: name)
+    // Python ignores the punctuation in a name, but iconv knows only some spellings.
+    let spellings = [pythonEncodings[key] ?? name, name.replacing("_", with: "-"), key, "CP" + key]
+    guard let converter = spellings.first(where: isKnown).map({ iconv_open("UTF-8", $0) }) else {
       let found = DocumentField.quoted(name)
       throw DocumentError(file: path, "unknown `encoding` \(found); use a name of `iconv --list`, such as `latin1`")
     }
@@ -66,6 +68,10 @@ package enum DocumentFile {
       throw DocumentError(
         file: path, "expected \(name) text, found UTF-8; save all tables as UTF-8, without `encoding`")
     }
+    // iconv reads the bytes of `\` and `~` as the signs of Japanese fonts, which garbles paths.
+    if pythonEncodings[key] == "SHIFT_JIS" {
+      output = Data(String(decoding: output, as: UTF8.self).replacing("¥", with: "\\").replacing("‾", with: "~").utf8)
+    }
     // UTF-16 without a mark is valid UTF-8, with a zero beside each letter.
     let end = output.prefix(2).firstIndex(of: 0) ?? output.count
     guard unread > 0 || end < output.count else { return output }
@@ -73,6 +79,21 @@ package enum DocumentFile {
     throw DocumentError(
       file: path, line: line, "expected \(name) text, found other bytes; save the file as UTF-8\(advice)")
   }
+
+  private static func isKnown(_ encoding: String) -> Bool {
+    let converter = iconv_open("UTF-8", encoding)
+    // iconv takes an empty name for the encoding of the locale.
+    return Int(bitPattern: converter) != -1 && iconv_close(converter) == 0 && !encoding.isEmpty
+  }
+
+  /// The names of iconv for those of Python and pandas, which are written without punctuation.
+  private static let pythonEncodings = [
+    "utf8sig": "UTF-8", "utf": "UTF-8", "u8": "UTF-8", "cp65001": "UTF-8", "u16": "UTF-16", "u32": "UTF-32",
+    "latin": "LATIN1", "macroman": "MACINTOSH", "maclatin2": "MAC-CENTRALEUROPE", "maciceland": "MAC-IS",
+    "shiftjis": "SHIFT_JIS", "sjis": "SHIFT_JIS", "csshiftjis": "SHIFT_JIS", "mskanji": "CP932", "ms950": "CP950",
+    "shiftjis2004": "SHIFT_JISX0213", "eucjis2004": "EUC-JISX0213", "korean": "EUC-KR", "ksc5601": "EUC-KR",
+    "ksc56011987": "EUC-KR", "ksx1001": "EUC-KR", "thai": "ISO-8859-11", "kz1048": "RK1048", "ptcp154": "PT154",
+  ]
 
   /// Refuses a document before it is parsed, if it has too many of the bytes that separate its values.
   package static func check(_ limit: InputLimit, counting separators: String, in data: Data, path: String) throws {

@@ -36,8 +36,7 @@ package struct Workbook {
       return element.name == "si"
     }
     let cells = SheetCells(
-      strings: strings, styles: try tree { $0.text("Type")?.hasSuffix("/styles") == true },
-      is1904: ["1", "true"].contains(book["workbookPr"]?.text("date1904")))
+      strings: strings, styles: try tree { $0.text("Type")?.hasSuffix("/styles") == true }, book: book)
     var found: [Result<[CSVTable.Row], any Error>] = []
     for sheet in candidates where found.count < 2 {
       // Rows are identified by their file and line, and two tables may be sheets of one file.
@@ -78,18 +77,21 @@ private struct SheetReader {
     guard element.name == "row" else { return false }
     line = element["r"].flatMap { Int32($0.text) }.map(Int.init) ?? line + 1
     var texts: [String] = []
+    var shown: [Int: String] = [:]
     var column = -1
     for cell in element.children where cell.name == "c" {
       column = cell["r"].flatMap { Self.position($0.text[...])?.column } ?? column + 1
-      guard let text = cells.text(in: cell) else {
+      guard !cells.isUncalculated(cell) else {
         throw CSVError(
           file: file, line: line, expected: "a value in the cell \(CSVError.quoted(cell["r"]?.text ?? ""))",
           found: "a formula that was never calculated; open the workbook, and save it again")
       }
+      let text = cells.text(in: cell)
       guard !text.isEmpty, column >= texts.count else { continue }
+      shown[column] = cells.shownText(in: cell)
       texts += repeatElement("", count: column - texts.count) + [text]
     }
-    if !texts.isEmpty { rows.append(CSVTable.Row(file: file, line: line, cells: texts)) }
+    if !texts.isEmpty { rows.append(CSVTable.Row(file: file, line: line, cells: texts, shownCells: shown)) }
     width = max(width, texts.count)
     guard width * rows.count <= InputLimit.tableCells.value else {
       let found = "\(rows.count) rows of \(width) columns; delete any stray cell on the right"
@@ -113,6 +115,7 @@ private struct SheetReader {
         !rows[first].cells[column].isEmpty
       {
         rows[index].cells[column] = rows[first].cells[column]
+        rows[index].shownCells[column] = rows[first].shownCells[column]
         index += 1
       }
     }

@@ -28,9 +28,14 @@ package struct YAMLNode {
     }
   }
 
+  var isNull: Bool {
+    if case .text(let text, isPlain: true) = content { YAMLText.nulls.contains(text) } else { false }
+  }
+
+  /// The fields of a mapping, except those that are `null`. A field without any value stays, as a likely mistake.
   package var fields: [(name: YAMLNode, value: YAMLNode)]? {
     if case .fields(let fields) = content {
-      fields
+      fields.filter { !$0.value.isNull }
     } else {
       nil
     }

@@ -6,6 +6,7 @@ import Processes
 final class YAMLParser {
   /// A node, with the size and the depth that it has once its aliases are expanded.
   private typealias Tree = (node: YAMLNode, size: Int, depth: Int)
+  private typealias Field = (name: YAMLNode, value: YAMLNode)
 
   /// A pointer, since the state must not move in memory.
   private let parser = UnsafeMutablePointer<yaml_parser_t>.allocate(capacity: 1)
@@ -89,10 +90,18 @@ final class YAMLParser {
   }
 
   /// - Parameter items: names and values in turns.
-  private func fields(of items: [YAMLNode]) throws -> [(name: YAMLNode, value: YAMLNode)] {
+  private func fields(of items: [YAMLNode]) throws -> [Field] {
     var linesByName: [String: Int] = [:]
-    return try stride(from: 0, to: items.count, by: 2).map { index in
+    var merged: [Field] = []
+    let own: [Field] = try stride(from: 0, to: items.count, by: 2).compactMap { index in
       let name = items[index]
+      if case .text("<<", isPlain: true) = name.content {
+        merged += try (items[index + 1].list ?? [items[index + 1]]).reversed().flatMap { source in
+          if case .fields(let fields) = source.content { return fields }
+          throw failure("expected a mapping after `<<`, such as `*base`, or a list of mappings", at: name.line)
+        }
+        return nil
+      }
       // A list item without a space after its hyphen, such as `-name: a`, is a field in YAML.
       if case .text(let text, isPlain: true) = name.content, text.hasPrefix("-"), Double(text) == nil {
         throw failure(
@@ -103,6 +112,10 @@ final class YAMLParser {
       }
       return (name, items[index + 1])
     }
+    guard !merged.isEmpty else { return own }
+    // As in PyYAML, a field has its first place and its last value.
+    let last = Dictionary((merged + own).map { ($0.name.text, $0) }) { _, later in later }
+    return (merged + own).map(\.name.text).uniqued().compactMap { last[$0] }
   }
 
   private func require(_ limit: InputLimit, _ count: Int) throws {

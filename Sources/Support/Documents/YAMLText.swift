@@ -1,5 +1,7 @@
 /// Writes YAML, for study files and for suggestions in errors.
 package enum YAMLText {
+  static let nulls: Set = ["null", "Null", "NULL", "~"]
+
   package static func scalar(_ text: String) -> String {
     let scalars = text.unicodeScalars
 
@@ -10,7 +12,7 @@ package enum YAMLText {
     guard let first = scalars.first else { return quoted(text) }
     let hasPlainStart = isWord(first) || "/._".unicodeScalars.contains(first)
     let hasPlainCharacters = scalars.allSatisfy { isWord($0) || " ._/-+()".unicodeScalars.contains($0) }
-    let isPlain = hasPlainStart && hasPlainCharacters && scalars.last != " "
+    let isPlain = hasPlainStart && hasPlainCharacters && scalars.last != " " && !nulls.contains(text)
     return isPlain ? text : quoted(text)
   }
 
@@ -35,7 +37,7 @@ extension YAMLNode {
     case .text(let text, let isPlain):
       // Numbers may contain characters that other plain text cannot begin with, such as `-5`.
       guard isPlain else { return YAMLText.quoted(text) }
-      return text.isEmpty || Double(text) != nil ? text : YAMLText.scalar(text)
+      return text.isEmpty || isNull || Double(text) != nil ? text : YAMLText.scalar(text)
     case .list(let items): return "[\(items.map(\.flowText).joined(separator: ", "))]"
     case .fields(let fields):
       let entries = fields.map { "\($0.name.flowText): \($0.value.flowText)" }

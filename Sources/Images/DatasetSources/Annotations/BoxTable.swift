@@ -19,9 +19,9 @@ package struct BoxTable {
     let label = TableColumns.suggestion(for: FieldName.label, among: table.columns)
     let meaning = box.hasSize ? "left, top, width and height" : "left, top, right and bottom"
     formatNote = "Annotations are read as a table: a box is \(meaning)."
-    let boxed = Set(table.rows.filter { box.box(in: $0) != nil }.map { trimmed($0.cells[image]) })
+    let boxed = Set(table.rows.filter { box.box(in: $0) != nil }.map { $0.name(at: image) })
     images = try table.rows.compactMap { row in
-      let paths = [trimmed(row.cells[image])]
+      let paths = [row.name(at: image)]
       let category = label.map { trimmed(row.cells[$0]) }
       let text = trimmed(box.indices.map { row.cells[$0] }.joined(separator: " "))
       guard !text.isEmpty else {

@@ -1,3 +1,5 @@
+import Documents
+
 /// The conventions of datasets that give an image several labels. Each label is a binary task of its own.
 package enum MultiLabel {
   /// The number of patients with a label, and of those without it, that its experiment needs.
@@ -7,7 +9,7 @@ package enum MultiLabel {
 
   /// Whether a label says more than that the image has no other.
   package static func isFinding(label: String) -> Bool {
-    !["nofinding", "nofindings", "none", "normal", "healthy", "negative"].contains(TableColumns.normalized(label))
+    !["nofinding", "nofindings", "none", "normal", "healthy", "negative"].contains(lettersAndDigits(of: label))
   }
 
   static func isFinding(column: String) -> Bool {

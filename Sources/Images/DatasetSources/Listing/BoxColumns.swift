@@ -17,7 +17,7 @@ struct BoxColumns {
 
   /// Returns the box columns among the names in a header; `nil` if there are none.
   static func find(in header: [String]) -> BoxColumns? {
-    let normalized = header.map(TableColumns.normalized)
+    let normalized = header.map(lettersAndDigits)
     for (names, hasSize) in formats {
       let indices = names.compactMap { normalized.firstIndex(of: $0) }
       guard indices.count == names.count else { continue }

@@ -48,6 +48,7 @@ extension CSVTable {
     let sources = merged.columns.map { otherIndices[$0] }
     for (key, var row) in others where !known.contains(key) {
       row.cells = sources.map { $0.map { row.cells[$0] } ?? Self.absentCell }
+      row.shownCells = [:]
       merged.rows.append(row)
     }
     return merged
@@ -55,7 +56,7 @@ extension CSVTable {
 
   /// Whether a row has the name of an image file, and therefore is not a header.
   package static func containsImageName(_ cells: [String]) -> Bool {
-    cells.contains { ImageFileName(trimmed($0)).fileExtension != nil }
+    cells.contains { strchr($0, Int32(UInt8(ascii: "."))) != nil && ImageFileName(trimmed($0)).fileExtension != nil }
   }
 
   /// Whether the file has a header. Without one, the columns are named `1`, `2`, and so on.
@@ -67,8 +68,6 @@ extension CSVTable {
   private var indicesByName: [String: Int] {
     Dictionary(namedColumns.map { (columns[$0], $0) }) { first, _ in first }
   }
-
-  private var normalizedNames: [String] { columns.map(TableColumns.normalized) }
 
   /// Returns the indices of the columns that these names select in a study file, which ignores case.
   private func indices(named names: some Sequence<String>) -> Set<Int> {
@@ -87,9 +86,10 @@ extension CSVTable {
   /// - Returns: the merged columns, which know how to read the box; `nil` if nothing was merged.
   @discardableResult
   mutating func mergeBoxColumns(mapping: [String: String] = [:]) -> BoxColumns? {
-    let hasMaskOrBox = [FieldName.mask, FieldName.box].contains { mapping[$0] != nil || normalizedNames.contains($0) }
-    guard !hasMaskOrBox, let box = BoxColumns.find(in: columns) else { return nil }
-    guard indices(named: mapping.values).isDisjoint(with: box.indices) else { return nil }
+    guard let box = BoxColumns.find(in: columns) else { return nil }
+    let names = columns.map(lettersAndDigits)
+    let hasMaskOrBox = [FieldName.mask, FieldName.box].contains { mapping[$0] != nil || names.contains($0) }
+    guard !hasMaskOrBox, indices(named: mapping.values).isDisjoint(with: box.indices) else { return nil }
     let cells = rows.map { row in
       box.indices.map { row.cells[$0] }.filter { $0 != Self.absentCell }.joined(separator: " ")
     }

@@ -6,15 +6,21 @@ extension CSVTable {
   /// Reads a text file or a workbook, without the titles and notes above its header, and without empty rows.
   /// - Parameters:
   ///   - names: the columns that the table may have, by which its header is found.
+  ///   - columns: the name or number of the column that the study file states for some fields.
   ///   - isHeader: decides about the first row of the table itself.
   package static func read(
     _ path: String, sheet: String? = nil, encoding: String? = nil,
-    naming names: [String] = FieldName.files + FieldName.attributes, isHeader: ([String]) -> Bool = { _ in true }
+    naming names: [String] = FieldName.files + FieldName.attributes, columns: [String: String] = [:],
+    isHeader: ([String]) -> Bool = { _ in true }
   ) throws -> CSVTable {
     try withErrorLocation(path) {
-      var rows = try allRows(of: path, sheet: sheet, encoding: encoding).filter { $0.cells.contains(where: isFilled) }
       let wanted = Set(names.map { $0.lowercased() })
       let isNamed = { (cell: String) in wanted.contains(trimmed(cell).lowercased()) }
+      var minWidth = columns.values.compactMap { Int($0) }.max() ?? 1
+      var rows = try allRows(of: path, sheet: sheet, encoding: encoding) { words in
+        minWidth > 1 && words.count > 1 || words.count(where: isNamed) > 1 || containsImageName(words.dropLast())
+      }
+      rows.removeAll { !$0.cells.contains(where: isFilled) }
       rows.removeFirst(titleCount(in: rows.prefix(sampleSize), isNamed: isNamed))
       if let header = rows.first, isHeader(header.cells) {
         // Tables that were pasted together repeat their header, and one that is merged over two rows its names.
@@ -22,6 +28,13 @@ extension CSVTable {
         rows[1...].removeAll { row in
           row.cells == header.cells || named.count > 1 && named.allSatisfy { row.cells.dropFirst($0).first == $1 }
         }
+        minWidth = header.cells.count
+      }
+      if let first = rows.first, first.isSpaced {
+        let image = (columns[FieldName.image] ?? FieldName.image).lowercased()
+        let beginsWithFile =
+          ["1", first.cells[0].lowercased()].contains(image) || rows.contains { containsImageName([$0.cells[0]]) }
+        for index in rows.indices where beginsWithFile { rows[index].joinFileName(keeping: minWidth) }
       }
       return try CSVTable(rows, file: rows.first?.file ?? path, isHeader: isHeader)
     }
@@ -31,7 +44,9 @@ extension CSVTable {
 
   private static func isFilled(_ cell: String) -> Bool { !cell.allSatisfy(\.isWhitespace) }
 
-  private static func allRows(of path: String, sheet: String?, encoding: String?) throws -> [Row] {
+  private static func allRows(of path: String, sheet: String?, encoding: String?, areSeveral: ([String]) -> Bool) throws
+    -> [Row]
+  {
     let data = try DocumentFile.data(path: path, expected: "a table", limit: .tableBytes)
     if let archive = try ZipArchive(FileBytes(data, file: path)) {
       return try Workbook(file: path) { try archive.contents(of: $0, limit: .sheetBytes) }.rows(ofSheet: sheet)
@@ -39,7 +54,7 @@ extension CSVTable {
     guard !data.starts(with: [0xD0, 0xCF, 0x11, 0xE0]) else {
       throw DatasetError(path, "is an old or an encrypted workbook; save it as .xlsx, without a password")
     }
-    return try Row.all(in: data, file: path, encoding: encoding)
+    return try Row.all(in: data, file: path, encoding: encoding, areSeveral: areSeveral)
   }
 
   /// Returns the number of rows above the header, which is the row with most of the names. Without such a row, only
@@ -60,5 +75,14 @@ extension CSVTable {
       scores[row] > 1 || scores[row] == 1 && counts[..<row].allSatisfy { $0 < max(usual, 2) }
     }
     return headers.max { scores[$0] < scores[$1] } ?? isTitle.firstIndex(of: false) ?? 0
+  }
+}
+
+extension CSVTable.Row {
+  /// Makes one cell of the words up to the first extension of an image, as in `scan (2).png 0`, if enough cells remain.
+  fileprivate mutating func joinFileName(keeping minWidth: Int) {
+    guard let end = cells.firstIndex(where: { CSVTable.containsImageName([$0]) }), cells.count - end >= minWidth
+    else { return }
+    cells.replaceSubrange(...end, with: [cells[...end].joined(separator: " ")])
   }
 }

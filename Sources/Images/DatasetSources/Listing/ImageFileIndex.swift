@@ -4,7 +4,7 @@ struct ImageFileIndex {
   private typealias FilesByFolder = [String: [String]]
 
   /// The folders whose files are masks, each with a trailing slash.
-  private let maskFolders: [String]
+  let maskFolders: [String]
 
   private var filesByStem: [Substring: FilesByFolder] = [:]
 
@@ -12,8 +12,10 @@ struct ImageFileIndex {
   private var filesByNumber: [UInt: FilesByFolder] = [:]
 
   private let folderNames: Set<String>
+  let paths: [String]
 
   init(_ paths: [String], maskFolders: [String] = []) {
+    self.paths = paths
     self.maskFolders = maskFolders
     folderNames = Set(paths.flatMap(Self.folders))
     for path in paths {
@@ -32,7 +34,8 @@ struct ImageFileIndex {
   /// Among files of the same name, `kind` selects either the masks or the images.
   func files(matching path: TablePath, kind: TableFileFinder.FileKind) -> [String] {
     guard let name = path.components.last.map({ ImageFileName($0) }),
-      let candidates = filesByStem[name.stem] ?? UInt(name.stem).flatMap({ filesByNumber[$0] })
+      let candidates = filesByStem[name.stem]
+        ?? TextNormalization.wholeNumber(String(name.stem)).flatMap({ filesByNumber[$0] })
     else { return [] }
     let required = folderNames.intersection(path.components.dropLast())
     let folders = Self.endings(of: path.components.dropLast()).prefix(path.isOutsideRoot ? .max : 1)

@@ -122,7 +122,7 @@ extension ImageListing {
       let label = record[FieldName.label] ?? ""
       let patient = record.values[FieldName.patient].map(Patient.named) ?? .unknown(file: record.file.name)
       let placeholderValues = customFields.map { record.values[$0] ?? "" }
-      let tableCells = unusedColumns.map { record.rows.first?.cells[$0] ?? "" }
+      let tableCells = record.rows.first?.cells(at: unusedColumns) ?? unusedColumns.map { _ in "" }
       return ManifestEntry(
         pixels: record.file.pixels, mask: mask, slice: try slice(of: record),
         label: try layout.labelRule.className(
@@ -183,7 +183,7 @@ extension ImageListing {
   }
 
   private func notation(of labels: [String]) -> DecimalNotation {
-    DecimalNotation(of: Set(labels), isOfWorkbook: layout.table?.paths.allSatisfy(CSVTable.isWorkbook) == true)
+    DecimalNotation(of: labels.uniqued(), isOfWorkbook: layout.table?.paths.allSatisfy(CSVTable.isWorkbook) == true)
   }
 
   /// Whether a field comes from a table file. The table of the ACDC dataset exists only in memory.
@@ -202,9 +202,11 @@ extension ImageListing {
     let rows = found.rowsWithoutImage.filter(namesImage)
     guard let first = rows.first else { return notes }
     let count = "\(rows.count) of \(table.csv.rows.count.counted("row"))"
+    let name = table.name(of: first)
     let message = DatasetMessage(
       "Left out \(count) of the table, whose images are absent",
-      suchAs: "\(quoted(table.name(of: first))) in line \(first.line)")
+      suchAs: "\(name.isEmpty ? "the empty cell" : quoted(name)) in line \(first.line)",
+      table.formatAdvice(for: first) + ".")
     return notes + [ManifestNote(message, kind: .missingImages)] + self.notes(onClassesOnlyIn: rows, of: table)
   }
 
@@ -225,9 +227,9 @@ extension ImageListing {
   /// the label, are an error of the join.
   private func notes(onContradictionsIn table: MetadataTable) -> [ManifestNote] {
     var notes: [ManifestNote] = []
-    // A row per box describes that box.
-    guard table.columns[FieldName.box] == nil else { return notes }
     let repeated = records.filter { $0.rows.count > 1 }
+    // A row per box describes that box.
+    guard table.columns[FieldName.box] == nil, !repeated.isEmpty else { return notes }
     for index in table.unusedColumns where labelColumns?.contains(index) != true {
       let differing = repeated.filter { Set($0.rows.map { trimmed($0.cells[index]) }).count > 1 }
       notes.add(

@@ -57,7 +57,7 @@ struct MetadataTable {
   /// names are looked up in one.
   private func rejectNamesInSeveralFolders() throws {
     var firstRows: [String: CSVTable.Row] = [:]
-    for row in csv.rows where name(of: row) != CSVTable.absentCell {
+    for row in csv.rows where !["", CSVTable.absentCell].contains(name(of: row)) {
       let first = firstRows[name(of: row)] ?? row
       firstRows[name(of: row)] = first
       guard first.file.parentFolder != row.file.parentFolder else { continue }
@@ -70,7 +70,7 @@ struct MetadataTable {
     }
   }
 
-  private func key(_ values: [String: String]) -> [String] {
+  func key(_ values: [String: String]) -> [String] {
     joinKeys.map { TextNormalization.normalizedID(values[$0] ?? "") }
   }
 
@@ -87,14 +87,20 @@ struct MetadataTable {
     rowsByKey[key(values)] ?? []
   }
 
+  private var joinColumns: [Int] { (listsFiles ? [FieldName.image] : joinKeys).compactMap { columns[$0] } }
+
   /// Returns the cells on which a row is joined: its file, or the values of its join keys.
-  func joinCells(of row: CSVTable.Row) -> [String] {
-    (listsFiles ? [FieldName.image] : joinKeys).compactMap { columns[$0] }.map { trimmed(row.cells[$0]) }
-  }
+  func joinCells(of row: CSVTable.Row) -> [String] { row.cells(at: joinColumns).map(trimmed) }
 
   /// Returns the text that identifies a row in a message.
   func name(of row: CSVTable.Row) -> String {
     joinCells(of: row).joined(separator: ", ")
+  }
+
+  /// Returns the end of a message about a row without an image, if a number format may be the cause.
+  func formatAdvice(for row: CSVTable.Row) -> String {
+    let hasFormat = joinColumns.contains { row.shownCells[$0] != nil }
+    return hasFormat ? ". The cell has a number format; store the name as text" : ""
   }
 
   /// Returns the bounding box in a row; `nil` if it has none. A volume, or an image with a mask, must not have one.

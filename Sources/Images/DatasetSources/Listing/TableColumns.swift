@@ -1,3 +1,5 @@
+import Documents
+
 /// Finds the columns of a table by their names.
 package enum TableColumns {
   /// The normalized column names for each field, the most likely first.
@@ -25,11 +27,7 @@ package enum TableColumns {
 
   /// Returns the index of the column whose name is the most likely alias of a field.
   static func suggestion(for field: String, among names: [String]) -> Int? {
-    let normalized = names.map(normalized)
+    let normalized = names.map(lettersAndDigits)
     return aliases[field]?.lazy.compactMap { normalized.firstIndex(of: $0) }.first
-  }
-
-  static func normalized(_ name: String) -> String {
-    name.lowercased().filter { $0.isLetter || $0.isNumber }
   }
 }

@@ -4,7 +4,7 @@ import Foundation
 /// Finds the image files to which the cells of a table refer.
 ///
 /// Tables are often written on another computer. So if a path does not exist, the finder removes its leading
-/// components, and then searches all subfolders for the file's name.
+/// components, then searches all subfolders for the file's name, and at last ignores capitals, as Windows does.
 struct TableFileFinder {
   /// The kind of file that a column lists. It decides between an image and a mask with the same name.
   enum FileKind {
@@ -18,6 +18,9 @@ struct TableFileFinder {
 
   /// The files to search by name: those set by `restrict`, or else all, which are listed on first use.
   private var searchIndex: ImageFileIndex?
+
+  /// The same files in lower case, and their real paths. It is made on first use.
+  private var lowercased: (index: ImageFileIndex, paths: [String: [String]])?
 
   /// The folders below `folder` whose files are masks, each with a trailing slash.
   private let maskFolders: [String]
@@ -102,13 +105,27 @@ struct TableFileFinder {
       if let url = try folder.existingFile(path, location: location) { return (url, folder.relativePath(path)) }
     }
     guard !tablePath.components.isEmpty else { return nil }
-    let matches = try index().files(matching: tablePath, kind: kind)
+    var matches = try index().files(matching: tablePath, kind: kind)
+    if matches.isEmpty { matches = try files(ignoringCapitalsOf: tablePath, kind: kind) }
     guard let match = matches.first else { return nil }
     // The file is listed in its folder, so this fails only for a broken link, which callers can skip.
     let url = try folder.file(match, location: location)
     if matches.count == 1 { return (url, match) }
     let problem = "\(matches.count) files match \(quoted(cell)), such as \(quoted(match)) and \(quoted(matches[1]))"
     throw DatasetError(location, "\(problem). Set `data.root` (or `external.root`) to the folder with the right files")
+  }
+
+  private mutating func files(ignoringCapitalsOf path: TablePath, kind: FileKind) throws -> [String] {
+    if lowercased == nil {
+      let exact = try index()
+      let paths = Dictionary(grouping: exact.paths) { $0.lowercased() }
+      lowercased = (ImageFileIndex(paths.keys.sorted(), maskFolders: exact.maskFolders.map { $0.lowercased() }), paths)
+    }
+    guard let (index, paths) = lowercased else { return [] }
+    var path = path
+    path.components = path.components.map { $0.lowercased() }
+    let matches = index.files(matching: path, kind: kind)
+    return (matches.isEmpty ? path.trailingSubpaths : matches).flatMap { paths[$0, default: []] }
   }
 
   /// Whether a cell such as `case7` is the name of a folder, which may contain the image `case7.png`.

@@ -35,7 +35,14 @@ struct TableJoin {
   }
 
   private func matchByJoinKeys(_ records: [ImageRecord]) -> Matches {
-    Matches(images: records.map { ($0, table.rows(for: $0.values)) })
+    let exact = records.map { table.rows(for: $0.values) }
+    let taken = Set(exact.joined().map(\.location))
+    let key = { (values: [String: String]) in table.key(values).map { $0.lowercased() } }
+    // Capitals are ignored only among the rows and images that are left, since `a1` and `A1` can be two files.
+    let others = Dictionary(grouping: table.csv.rows.filter { !taken.contains($0.location) }) {
+      key(table.values(of: $0))
+    }
+    return Matches(images: zip(records, exact).map { ($0, $1.isEmpty ? others[key($0.values), default: []] : $1) })
   }
 
   /// Matches the files in the column `image` to the records. Without path patterns, these files are the images.
@@ -44,7 +51,7 @@ struct TableJoin {
     var matches = Matches()
     var tableRecords: [ImageRecord] = []
     var rowsByFile: [PixelSource: [CSVTable.Row]] = [:]
-    for row in table.csv.rows {
+    for row in table.csv.rows where !table.name(of: row).isEmpty {
       let cell = table.name(of: row)
       let location = table.location(of: row, field: FieldName.image)
       do {
@@ -58,7 +65,14 @@ struct TableJoin {
     // If patterns have found the DICOM series, their notes have already been added.
     let seriesNotes = finder.takeDICOMSeriesNotes()
     if layout.isTableOnly { matches.notes = seriesNotes }
-    matches.images = (layout.isTableOnly ? tableRecords : records).map { ($0, rowsByFile[$0.file.pixels, default: []]) }
+    matches.images = (layout.isTableOnly ? tableRecords : records).map { record in
+      let rows = rowsByFile[record.file.pixels, default: []]
+      // If `a1.png` has a row of its own, `A1.png` is another file.
+      let exact = rows.filter {
+        rows.count == 1 || !TextNormalization.differInCapitals(table.name(of: $0), record.file.path)
+      }
+      return (record, exact.isEmpty ? rows : exact)
+    }
     return matches
   }
 
@@ -113,7 +127,8 @@ struct TableJoin {
   }
 
   private func missingFileError(of row: CSVTable.Row) -> DatasetError {
-    folder.missingFileError(table.name(of: row), location: table.location(of: row, field: FieldName.image))
+    let location = table.location(of: row, field: FieldName.image)
+    return folder.missingFileError(table.name(of: row), location: location, advice: table.formatAdvice(for: row))
   }
 
   /// Returns the error for a table of which no row belongs to an image. `image` serves as an example.
@@ -123,6 +138,7 @@ struct TableJoin {
     let pathValue = quoted(image?.values[field] ?? "")
     let examples =
       "the paths have values such as \(pathValue), but the table has values such as \(quoted(table.name(of: row)))"
+      + table.formatAdvice(for: row)
     return DatasetError(table.csv.file, "no row matches the `{\(field)}` in the path of any image: \(examples)")
   }
 

@@ -1,7 +1,7 @@
 /// The path in a cell of a table, whose leading directories need not exist on this computer.
 struct TablePath {
   /// The names of the folders and of the file.
-  let components: [String]
+  var components: [String]
 
   /// Whether the path is absolute and does not exist, such as `/kaggle/input/1.png`.
   let isNonexistentAbsolute: Bool
@@ -19,7 +19,7 @@ struct TablePath {
     // Tables from Windows have backslashes.
     let names = cell.split { $0 == "/" || $0 == "\\" }.map(String.init).filter { $0 != "." }
     components = startsInParent ? Array(names.drop { $0 == ".." }) : names
-    endsInRoot = names.dropLast().last == folder.url.lastPathComponent
+    endsInRoot = names.dropLast().last?.lowercased() == folder.url.lastPathComponent.lowercased()
   }
 
   /// The paths that remain when leading folders are dropped, the longest first. The bare file name is among them only

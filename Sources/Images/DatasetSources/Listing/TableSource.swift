@@ -66,18 +66,31 @@ package struct TableSource: Codable, Sendable, Equatable {
     let stated = columns.values.filter { Int($0) == nil }
     let names = areNumbered ? [] : stated + placeholders + FieldName.files + FieldName.attributes
     let sheet = sheets?.dropFirst(paths[..<index].count(where: CSVTable.isWorkbook)).first
-    return try CSVTable.read(paths[index], sheet: sheet, encoding: encoding, naming: names) { cells in
+    var csv = try CSVTable.read(paths[index], sheet: sheet, encoding: encoding, naming: names, columns: columns) {
+      cells in
       let hasReservedName = cells.contains { FieldName.attributes.contains($0.lowercased()) }
       return !CSVTable.containsImageName(cells) && (hasReservedName || !areNumbered)
     }
+    let naming = [FieldName.image, FieldName.fileName, FieldName.mask, FieldName.patient]
+    for name in (naming + placeholders).filter({ $0 != FieldName.label }).map({ columns[$0] ?? $0 }) {
+      guard let column = Self.index(ofColumn: name, in: csv) else { continue }
+      for row in csv.rows.indices where csv.rows[row].shownCells[column] != nil {
+        csv.rows[row].cells[column] = csv.rows[row].name(at: column)
+      }
+    }
+    return csv
+  }
+
+  private static func index(ofColumn name: String, in csv: CSVTable) -> Int? {
+    TableColumns.index(of: name, among: csv.columns)
+      ?? Int(name).flatMap { (1...csv.columns.count).contains($0) ? $0 - 1 : nil }
   }
 
   /// Returns the column index of each field: the one that `columns` selects, or else the one with the field's name.
   /// - Parameter fields: the placeholders of the paths, followed by the other fields.
   func columnIndices(of fields: [String], in csv: CSVTable) throws -> [String: Int] {
     var indices = try columns.mapValues { name in
-      if let index = TableColumns.index(of: name, among: csv.columns) { return index }
-      if let number = Int(name), (1...csv.columns.count).contains(number) { return number - 1 }
+      if let index = Self.index(ofColumn: name, in: csv) { return index }
       let names = csv.columns.quotedList()
       throw DatasetError(csv.file, "no column \(quoted(name)), which is specified in `columns`; the table has \(names)")
     }
@@ -101,6 +114,7 @@ package struct TableSource: Codable, Sendable, Equatable {
   /// Whether the column of the field `image` has file names. Unless `columns` selects it, it may hold row numbers.
   func hasFileNames(inColumn index: Int?, of csv: CSVTable) -> Bool {
     guard let index else { return false }
-    return columns[FieldName.image] != nil || CSVTable.containsImageName(csv.rows.prefix(1).map { $0.cells[index] })
+    let first = csv.rows.first { !$0.cells[index].isEmpty }?.cells[index] ?? ""
+    return columns[FieldName.image] != nil || CSVTable.containsImageName([first])
   }
 }

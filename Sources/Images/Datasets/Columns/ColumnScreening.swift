@@ -1,3 +1,4 @@
+import Columns
 import DatasetSources
 import Documents
 import Foundation
@@ -34,12 +35,13 @@ package struct ColumnScreening: Codable, Sendable, Equatable {
     let classes = training.map(\.classIndex)
     let patients = training.patientNumbers
     let testPatients = tested.patientNumbers
-    let all = codings.map { (training: $0.column(of: training), test: $0.column(of: tested)) }
+    let trainingColumns = ColumnCoding.columns(of: training, by: codings)
+    let testColumns = ColumnCoding.columns(of: tested, by: codings)
     let testClasses = tested.map(\.classIndex)
     let test = AssociationTest(
       classes: classes, patients: patients, columnCount: max(codings.count { $0.kind != .property }, 1))
-    let screened = concurrentMap(all.count, threads: AvailableCores.count) { index in
-      let column = all[index].training
+    let screened = concurrentMap(codings.count, threads: AvailableCores.count) { index in
+      let column = trainingColumns[index]
       var random = RandomGenerator(seed: 1)
       // The column that marks counterexamples is not tested, since the user has chosen how many each class has. Image
       // properties are not tested either, since they have already passed a stricter test.
@@ -49,10 +51,10 @@ package struct ColumnScreening: Codable, Sendable, Equatable {
           && test.isAssociated(column.indices) { random.permutation(of: $0) })
       var screened = ScreenedColumn(
         column, classes: classes, classCount: classCount, patients: patients, isAssociated: isAssociated)
-      screened.setTestImages(all[index].test, classes: testClasses, patients: testPatients)
+      screened.setTestImages(testColumns[index], classes: testClasses, patients: testPatients)
       return screened
     }
-    columns = screened.sorted { $0.information > $1.information }
+    columns = descendingOrder(of: screened.map(\.information)).map { screened[$0] }
     self.unscreened = unscreened
   }
 
@@ -83,9 +85,8 @@ package struct ColumnScreening: Codable, Sendable, Equatable {
   /// Returns a copy with the study file's `group` and `not_shortcuts` applied.
   /// - Throws: `DatasetError` if these fields name an unknown column, or if the group column could not be screened.
   func applying(_ settings: DatasetSettings) throws -> ColumnScreening {
-    let names = (columns.map(\.name) + unscreened).uniqued()
-
     func name(_ text: String, in field: String) throws -> String {
+      let names = (columns.map(\.name) + unscreened).uniqued()
       let short = DocumentField.truncated(text)
       let exact = [DocumentField.sanitized(text.unicodeScalars), short].first(where: names.contains)
       guard let name = exact ?? ClassName.matching(short, among: names) else {

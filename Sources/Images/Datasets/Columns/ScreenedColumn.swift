@@ -1,3 +1,4 @@
+import Columns
 import Images
 import Statistics
 
@@ -37,7 +38,7 @@ package struct ScreenedColumn: Codable, Sendable, Equatable {
     name = column.name
     kind = column.kind
     values = column.values
-    imageCounts = column.counts(classes: classes, classCount: classCount, of: Array(classes.indices))
+    imageCounts = column.counts(classes: classes, classCount: classCount)
     patientCounts = column.counts(classes: classes, classCount: classCount, of: patients)
     testPatientCounts = patientCounts.map { $0.map { _ in 0 } }
     self.isAssociated = isAssociated
@@ -112,20 +113,6 @@ package struct ScreenedColumn: Codable, Sendable, Equatable {
     let hasSeveralClasses = named.transposed.count { $0.contains { $0 > 0 } } > 1
     let count = min(counts.exceptionCount, hasSeveralClasses ? named.countBesideMaxima : .max)
     return count >= Self.minExceptionsOfGroup
-  }
-}
-
-extension ImageColumn {
-  /// Returns the number of distinct units, such as patients, indexed by `[value][class]`.
-  /// - Parameter units: for each image, a number that identifies its unit.
-  fileprivate func counts(classes: [Int], classCount: Int, of units: [Int]) -> [[Int]] {
-    var counts = values.map { _ in [Int](repeating: 0, count: classCount) }
-    var seen: Set<Int> = []
-    for (image, value) in indices.enumerated() {
-      let key = (units[image] * values.count + value) * classCount + classes[image]
-      if seen.insert(key).inserted { counts[value][classes[image]] += 1 }
-    }
-    return counts
   }
 }
 

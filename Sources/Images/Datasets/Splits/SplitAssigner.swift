@@ -1,3 +1,4 @@
+import Columns
 import DatasetSources
 import Documents
 import Images

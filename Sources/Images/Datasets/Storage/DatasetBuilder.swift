@@ -1,3 +1,4 @@
+import Columns
 import DatasetSources
 import Images
 import PixelProcessing
@@ -142,7 +143,7 @@ struct DatasetBuilder {
     summary.warnings = DatasetChecks(self, summary).run()
     let used = versionsBySplit.dropLast().joined().map(\.sample)
     return DatasetMetadata(
-      format: format, splits: metadata, columns: codings.map { $0.column(of: used) }, summary: summary)
+      format: format, splits: metadata, columns: ColumnCoding.columns(of: used, by: codings), summary: summary)
   }
 
   /// Screens the columns of the dataset and the properties that reveal the class, and returns their codings.

@@ -72,7 +72,7 @@ package struct PreparedDataset: Sendable {
   package var foldCount: Int? { summary.foldCount }
 
   /// The column whose values are the groups of the images; `nil` if they have none.
-  package var group: ImageColumn? { columns.first { $0.name == summary.screening.group } }
+  package var group: ImageColumn? { summary.screening.group.flatMap { name in columns.first { $0.name == name } } }
 
   /// Returns the dataset with the label, positive class, group and dismissed columns of `settings` applied. These
   /// settings are not stored in the dataset file, so changing them does not require reading the images again.

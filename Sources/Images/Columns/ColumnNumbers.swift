@@ -42,7 +42,7 @@ struct ColumnNumbers {
     return (.number, countsRows ? nil : halves())
   }
 
-  private var imageCount: Int { cells.map(\.entry).imageCount }
+  private var imageCount: Int { cells.reduce(0) { $0 + $1.entry.images.count } }
   private var areWhole: Bool { distinct.allSatisfy { $0 == $0.rounded() } }
 
   /// Whether the cells are bare numbers, without units, dates or times.
@@ -61,9 +61,9 @@ struct ColumnNumbers {
   /// Whether the numbers are serial numbers of rows or patients. In a table that is sorted by class, they would
   /// spuriously predict the class.
   private var areSerialNumbers: Bool {
-    guard arePlain, areWhole, let minimum = distinct.min(), let maximum = distinct.max() else { return false }
-    return distinct.count >= Set(texts.patients).count
-      && maximum - minimum < Self.maxSerialSpread * Double(distinct.count)
+    guard areWhole, let minimum = distinct.min(), let maximum = distinct.max() else { return false }
+    return maximum - minimum < Self.maxSerialSpread * Double(distinct.count)
+      && distinct.count >= Set(texts.patients).count && arePlain
   }
 
   private func categories() -> ColumnValues? {
@@ -73,21 +73,24 @@ struct ColumnNumbers {
 
   /// Splits the values into two categories at the median over the images. Requires at least two distinct numbers.
   private func halves() -> ColumnValues {
-    let sorted = cells.sorted { $0.number.value < $1.number.value }
+    let values = cells.map(\.number.value)
+    let sorted = values.indices.sorted { values[$0] < values[$1] }
     let total = imageCount
-    var median = sorted[0].number
+    var middle = sorted[0]
     var count = 0
     // The upper half must not be empty, even if most images have the largest number.
-    for cell in sorted where 2 * count < total && cell.number.value < sorted[sorted.count - 1].number.value {
-      median = cell.number
-      count += cell.entry.images.count
+    for index in sorted where 2 * count < total && values[index] < values[sorted[sorted.count - 1]] {
+      middle = index
+      count += cells[index].entry.images.count
     }
+    let median = cells[middle].number
     let lower = "up to \(DocumentField.truncated(median.text))"
     let upper = "above \(DocumentField.truncated(median.text))"
-    var names = texts.unknownNames
-    for cell in sorted {
-      names[cell.entry.text] = cell.number.value <= median.value ? lower : upper
+    var indices = texts.table(of: 2)
+    for cell in cells {
+      indices[cell.entry.text] = cell.number.value <= median.value ? 0 : 1
     }
-    return ColumnValues(names, order: [lower, upper])
+    let unknown = indices.count > cells.count ? [ImageColumn.unknown] : []
+    return ColumnValues(names: [lower, upper] + unknown, indexByText: indices)
   }
 }

@@ -1,4 +1,5 @@
 import DatasetSources
+import Documents
 import Foundation
 import Images
 
@@ -11,10 +12,13 @@ struct ColumnTexts {
     /// The text without spaces around it; `nil` if it stands for a missing value.
     var content: String?
 
-    /// The normalized text, which is equal for all spellings of a value, or `nil` if the value is missing.
-    var spelling: String?
+    /// The text by which a number is compared, if its unit or notation may differ from those of others.
+    var canonical: String?
 
     let images: [Int]
+
+    /// The normalized text, which is equal for all spellings of a value, or `nil` if the value is missing.
+    var spelling: String? { canonical ?? TextNormalization.normalizedValue(text) }
   }
 
   /// The maximum number of categories. Further ones become `ColumnValues.other`.
@@ -29,27 +33,35 @@ struct ColumnTexts {
   /// The entries, the most frequent one first.
   private var entries: [Entry]
 
+  /// The entries whose values are not missing.
+  var known: [Entry] { entries.allSatisfy { $0.content != nil } ? entries : entries.filter { $0.content != nil } }
+
   let classes: [Int]
   let patients: [Int]
 
   /// Creates a column from arrays that each have one element per image.
   init(_ texts: [String], classes: [Int], patients: [Int]) {
-    entries = Dictionary(grouping: texts.indices) { texts[$0] }.map { text, images in
-      let spelling = TextNormalization.normalizedValue(text)
-      let content = spelling == nil ? nil : text.trimmingCharacters(in: .whitespaces)
-      return Entry(text: text, content: content, spelling: spelling, images: images)
+    var imagesByFirst = [[Int]](repeating: [], count: texts.count)
+    for (image, first) in texts.firstIndices.enumerated() { imagesByFirst[first].append(image) }
+    let firsts = texts.indices.filter { !imagesByFirst[$0].isEmpty }
+    entries = firsts.sorted { imagesByFirst[$0].count > imagesByFirst[$1].count }.map { first in
+      Entry(text: texts[first], content: Self.content(of: texts[first]), images: imagesByFirst[first])
     }
-    .sorted { (-$0.images.count, $0.images[0]) < (-$1.images.count, $1.images[0]) }
     self.classes = classes
     self.patients = patients
   }
 
-  var known: [Entry] { entries.filter { $0.content != nil } }
+  private static func content(of text: String) -> String? {
+    // Most cells of wide tables are numbers.
+    if decimalNumber(text) != nil { return text }
+    return TextNormalization.normalizedValue(text) == nil ? nil : text.trimmingCharacters(in: .whitespaces)
+  }
 
   /// Whether the column has several values, all of which name a sex.
   var areSexes: Bool {
-    let texts = Set(known.prefix(Self.maxCategoryCount).compactMap { $0.content?.lowercased() })
-    return texts.count > 1 && texts.isSubset(of: ["m", "f", "w", "male", "female", "man", "woman", "o", "other"])
+    let texts = known.prefix(Self.maxCategoryCount).lazy.compactMap { $0.content?.lowercased() }
+    let sexes = ["m", "f", "w", "male", "female", "man", "woman", "o", "other"]
+    return texts.allSatisfy(sexes.contains) && Set(texts).count > 1
   }
 
   /// The categories for a site or group column. Unlike in `categories()`, categories with few patients are not merged.
@@ -73,7 +85,7 @@ struct ColumnTexts {
       guard let number = numberByText[entry.text] else { continue }
       texts.entries[index].content = number.text
       // The conversion of units may change the last digits.
-      texts.entries[index].spelling = String(format: "%.12g", number.value)
+      texts.entries[index].canonical = String(format: "%.12g", number.value)
     }
     return texts
   }
@@ -83,8 +95,8 @@ struct ColumnTexts {
   /// of the images that have a value.
   func categories() -> ColumnValues? {
     let known = known
-    guard Set(known.map(\.spelling)).count <= Self.maxTextCount else { return nil }
     let all = spellings
+    guard all.count <= Self.maxTextCount else { return nil }
     let frequent = all.indices.filter { index in
       Set(all[index].flatMap(\.images).map { patients[$0] }).count >= Self.minPatientCount
     }
@@ -105,7 +117,7 @@ struct ColumnTexts {
   /// - Parameter kept: the indices of the categories that do not become `ColumnValues.other`.
   private func values(of categories: [[Entry]], keeping kept: [Int]) -> ColumnValues {
     let titles = categories.map { $0[0].content ?? "" }.distinctlyTruncated
-    var names = unknownNames
+    var names = table(of: ImageColumn.unknown)
     for (index, spellings) in categories.enumerated() {
       // A single rare category is not merged with anything.
       let keepsName = kept.contains(index) || categories.count == kept.count + 1
@@ -116,9 +128,9 @@ struct ColumnTexts {
     return ColumnValues(names)
   }
 
-  /// A table that gives every text the name `ImageColumn.unknown`. Callers overwrite the texts that have a value.
-  var unknownNames: [String: String] {
-    Dictionary(uniqueKeysWithValues: entries.map { ($0.text, ImageColumn.unknown) })
+  /// Returns a table that gives every text one value. Callers overwrite those that are known.
+  func table<Value>(of unknown: Value) -> [String: Value] {
+    Dictionary(uniqueKeysWithValues: entries.lazy.map { ($0.text, unknown) })
   }
 }
 

@@ -7,7 +7,7 @@ package struct DecimalNotation {
 
   /// Takes the mark from the cells that are numbers with only one of both, such as `0,5` and `1,200.5`.
   /// - Parameter isOfWorkbook: its numbers are read with a decimal point, whatever its author sees.
-  package init(of cells: some Collection<String>, isOfWorkbook: Bool = false) {
+  package init(of cells: [String], isOfWorkbook: Bool = false) {
     let marks = cells.lazy.map(Self.readings).filter { $0.count == 1 }.compactMap(\.keys.first)
     // `1.200` beside `800` is doubtful, but not beside `1.350` alone. One stray `12.5` does not decide for many such.
     let integerCount = cells.count { Int($0) != nil }
@@ -28,8 +28,9 @@ package struct DecimalNotation {
     return Set(readings.values).count == 1 ? readings.values.first : mark.flatMap { readings[$0] }
   }
 
-  static func isAmbiguous(_ cell: String) -> Bool {
-    cell.utf8.count <= "-999,999".count && Set(readings(of: cell).values).count > 1
+  package static func isAmbiguous(_ cell: String) -> Bool {
+    let hasThreeDecimals = cell.utf8.dropLast(3).last.map(".,".utf8.contains) == true
+    return hasThreeDecimals && cell.utf8.count <= "-999,999".count && Set(readings(of: cell).values).count > 1
   }
 
   /// Returns the value with each decimal mark that fits; none for a cell without any separator.

@@ -2,10 +2,12 @@ import DatasetSources
 import Documents
 import Foundation
 import Images
+import Parallelism
 import PixelProcessing
+import Processes
 
 /// An image with the metadata from its table row and its path.
-protocol DescribedImage {
+package protocol DescribedImage: SendableMetatype {
   var name: String { get }
   var patient: Patient { get }
   var group: String? { get }
@@ -22,7 +24,7 @@ extension Sample: DescribedImage {}
 
 extension Array where Element: DescribedImage {
   /// For each image, the index of the first image of its patient.
-  var patientNumbers: [Int] { map(\.patient).firstIndices }
+  package var patientNumbers: [Int] { map(\.patient).firstIndices }
 }
 
 extension [String] {
@@ -37,18 +39,37 @@ extension [String] {
 }
 
 /// A mapping from the raw texts in a table column to the few categorical values of an `ImageColumn`.
-struct ColumnCoding: Sendable {
+package struct ColumnCoding: Sendable {
+  /// The texts of a `DescribedImage`, which are quicker to reach than through the protocol.
+  private struct Texts {
+    let group: String
+    let site: String
+    let view: String
+    let name: String
+    let cells: [String]
+
+    init(_ image: some DescribedImage) {
+      group = image.group ?? ""
+      site = image.site ?? ""
+      view = image.view ?? ""
+      name = image.name
+      cells = image.cells
+    }
+  }
+
   private enum Source {
     case group, site, view, name
 
     /// An index in `DescribedImage.cells`.
     case cell(Int)
 
-    func text(of image: some DescribedImage) -> String {
+    var isRole: Bool { if case .cell = self { false } else { true } }
+
+    func text(of image: Texts) -> String {
       switch self {
-      case .group: image.group ?? ""
-      case .site: image.site ?? ""
-      case .view: image.view ?? ""
+      case .group: image.group
+      case .site: image.site
+      case .view: image.view
       case .name: image.name
       case .cell(let index): image.cells.indices.contains(index) ? Self.shortened(image.cells[index]) : ""
       }
@@ -60,50 +81,45 @@ struct ColumnCoding: Sendable {
 
   /// The maximum number of distinct groups, and also of distinct sites. Rarer ones are merged into
   /// `ColumnValues.other`.
-  static let maxGroupCount = 100
+  package static let maxGroupCount = 100
 
-  let name: String
-  let kind: ImageColumn.Kind
+  package let name: String
+  package let kind: ImageColumn.Kind
   private let source: Source
   private let values: ColumnValues
 
   /// Returns the codings of all columns that can be screened, and the names of the columns that cannot.
   /// - Parameter classes: for each image, a number that identifies its class.
-  static func all(
+  package static func all(
     of images: [some DescribedImage], classes: [Int], names: ColumnNames
   ) -> (codings: [ColumnCoding], unscreened: [String]) {
     let roles: [(String, Source)] = [(names.group, .group), (names.site, .site), (names.view, .view)]
-    let present = roles.filter { _, source in images.contains { !source.text(of: $0).isEmpty } }
     let patients = images.patientNumbers
-    var codings: [ColumnCoding] = []
-    var unscreened: [String] = []
+    let images = images.map(Texts.init)
+    let present = roles.filter { _, source in images.contains { !source.text(of: $0).isEmpty } }
     var taken: Set<String> = []
     let sources = present + names.others.enumerated().map { ($1, Source.cell($0)) }
     let titles = sources.map { $0.0.trimmingCharacters(in: .whitespaces) }
-    for (name, (_, source)) in zip(titles.distinctlyTruncated, sources) {
-      // The same column can serve as both the site and the group.
-      let isRole = if case .cell = source { false } else { true }
-      guard taken.insert(name).inserted || isRole else { continue }
-      let texts = ColumnTexts(images.map { source.text(of: $0) }, classes: classes, patients: patients)
-      let hasFileNames = !isRole && texts.known.allSatisfy { ImageFileName.isVisibleImage($0.text) }
-      if !hasFileNames, let coding = ColumnCoding(name, source, texts) {
-        codings.append(coding)
-      } else {
-        unscreened.append(name)
-      }
+    // The same column can serve as both the site and the group.
+    let columns = zip(titles.distinctlyTruncated, sources.map(\.1)).filter { taken.insert($0).inserted || $1.isRole }
+    let codings = concurrentMap(columns.count, threads: AvailableCores.count) { index in
+      let (name, source) = columns[index]
+      let texts = ColumnTexts(images.map(source.text), classes: classes, patients: patients)
+      let hasFileNames = !source.isRole && texts.known.allSatisfy { ImageFileName.isVisibleImage($0.text) }
+      return hasFileNames ? nil : ColumnCoding(name, source, texts)
     }
-    return (codings, unscreened)
+    return (codings.compactMap(\.self), zip(columns, codings).filter { $1 == nil }.map(\.0.0))
   }
 
   /// Returns the site of each image as a column, with the same site names that the screening and the tables use.
-  static func sites(of samples: [Sample]) -> ImageColumn {
-    let texts = samples.map(Source.site.text)
+  package static func sites(of samples: [Sample]) -> ImageColumn {
+    let texts = samples.map { $0.site ?? "" }
     let values = ColumnTexts(texts, classes: samples.map(\.classIndex), patients: samples.patientNumbers).allCategories
     return ImageColumn(name: "", kind: .site, values: values.names, indices: texts.map { values.indexByText[$0] ?? 0 })
   }
 
   /// Creates the coding of a property that was measured in each image.
-  init(property: String, of images: [Sample], values: [String]) {
+  package init(property: String, of images: [Sample], values: [String]) {
     name = property
     kind = .property
     source = .name
@@ -127,29 +143,47 @@ struct ColumnCoding: Sendable {
     kind = isDemographic ? .demographic : found.kind
   }
 
-  /// Applies the coding to images. They must be among the images from which the coding was created, or be other slices
+  /// Applies codings to images. They must be among the images from which the codings were created, or be other slices
   /// of the same volumes.
-  func column(of images: [some DescribedImage]) -> ImageColumn {
-    let indices = images.map { values.indexByText[source.text(of: $0)] ?? 0 }
-    return ImageColumn(name: name, kind: kind, values: values.names, indices: indices)
+  package static func columns(of images: [Sample], by codings: [ColumnCoding]) -> [ImageColumn] {
+    let images = images.map(Texts.init)
+    return concurrentMap(codings.count, threads: AvailableCores.count) { index in
+      let coding = codings[index]
+      let indices = images.map { coding.values.indexByText[coding.source.text(of: $0)] ?? 0 }
+      return ImageColumn(name: coding.name, kind: coding.kind, values: coding.values.names, indices: indices)
+    }
+  }
+}
+
+extension ImageColumn {
+  /// Returns the number of distinct units, such as patients, indexed by `[value][class]`.
+  /// - Parameter units: for each image, a number that identifies its unit; `nil` to count the images.
+  package func counts(classes: [Int], classCount: Int, of units: [Int]? = nil) -> [[Int]] {
+    var counts = values.map { _ in [Int](repeating: 0, count: classCount) }
+    var seen = Set<Int>(minimumCapacity: units?.count ?? 0)
+    for (image, value) in indices.enumerated() {
+      let key = units.map { ($0[image] * values.count + value) * classCount + classes[image] }
+      if key.map({ seen.insert($0).inserted }) ?? true { counts[value][classes[image]] += 1 }
+    }
+    return counts
   }
 }
 
 /// The categorical values of a column, and the index of the value to which each raw text maps.
-struct ColumnValues: Sendable {
+package struct ColumnValues: Sendable {
   /// The value into which rare categories are merged.
-  static let other = "other"
+  package static let other = "other"
 
   let names: [String]
   let indexByText: [String: Int]
+}
 
-  /// - Parameters:
-  ///   - nameByText: the name of the value for each text.
-  ///   - order: the names in their order, apart from `other` and `unknown`; `nil` to sort them.
-  init(_ nameByText: [String: String], order: [String]? = nil) {
+extension ColumnValues {
+  /// - Parameter nameByText: the name of the value for each text.
+  init(_ nameByText: [String: String]) {
     let all = Set(nameByText.values)
     let last = [Self.other, ImageColumn.unknown].filter(all.contains)
-    names = (order ?? Self.sorted(all.subtracting(last))) + last
+    names = Self.sorted(all.subtracting(last)) + last
     let indexByName = Dictionary(uniqueKeysWithValues: zip(names, names.indices))
     indexByText = nameByText.compactMapValues { indexByName[$0] }
   }

@@ -1,4 +1,5 @@
 import DatasetSources
+import Documents
 import Foundation
 
 /// A cell with an ordered value: a number, a number with a unit, a date or a time of day.
@@ -38,9 +39,14 @@ struct CellNumber {
   /// cells with the most frequent unit, or without a unit, are parsed.
   private static func quantities(in cells: [String]) -> [CellNumber?] {
     func digits(of cell: String) -> Substring {
-      Int(cell) == nil ? cell.prefix { $0.isNumber || "+-.,".contains($0) } : cell[...]
+      cell.prefix { $0.isNumber || "+-.,".contains($0) }
     }
 
+    // Most columns of wide tables have no units.
+    let plain = cells.compactMap(DecimalNotation(of: cells).number)
+    if plain.count == cells.count, plain.allSatisfy(\.isFinite) {
+      return zip(plain, cells).map { CellNumber(value: $0, text: $1) }
+    }
     let notation = DecimalNotation(of: cells.map { String(digits(of: $0)) })
     let parsed = cells.map { cell -> (number: Double, unit: String)? in
       if let number = notation.number(in: cell) { return number.isFinite ? (number, "") : nil }
