@@ -73,6 +73,8 @@ import Testing
     for (data, type) in [(rgb, "png"), (scaled, "pgm")] + Self.byteFiles.prefix(6) {
       #expect(try slices(with: data, type) == expected, "\(type)")
     }
+    let binary = NumPyWriter.npy(shape: [32, 32], floats: Self.gray.map { $0 > 99 ? 1 : 0 })
+    #expect(try slices(with: binary, "npy") == slices(with: Self.png(Self.gray.map { $0 > 99 ? 255 : 0 }), "png"))
     let colored = try PNGWriter.encode(Self.gray.flatMap { [$0, 0, $0] }, width: 32, height: 32, as: .rgb)
     #expect(try slices(with: colored, "png").contains(Self.gray.flatMap { [$0, 0, $0] }))
   }

@@ -282,6 +282,37 @@ import Testing
     }
   }
 
+  @Test func `list of a split takes no label for a name, and its names may be quoted`() throws {
+    try ImageFolder.withNoise((0..<20).map { "\($0).png" } + ["my scan.png"]) { folder in
+      try folder.write("image,label", (0..<20).map { "\($0).png,\($0 % 2)" } + ["my scan.png,1"], to: "t.csv")
+      try folder.write((0..<10).map { "other_\($0).png \($0 % 2)\n" }.joined(), to: "test.txt")
+      #expect(folder.message("table: t.csv\nsplit: {test: test.txt}")?.contains("found `other_0.png`") == true)
+      try folder.write("P1 \"my scan.png\" 1\nP2 4.png 0\n", to: "test.txt")
+      let names = try folder.prepare("table: t.csv\nsplit: {test: test.txt}").names[.test]
+      #expect(names?.sorted() == ["4.png", "my scan.png"])
+    }
+  }
+
+  @Test(arguments: ["N LABEL masks/N.png site", "scan (N).png LABEL"])
+  func `lines with equally many words keep their columns`(line: String) throws {
+    try ImageFolder.withNoise((0..<20).map { line.hasPrefix("N") ? "\($0).png" : "scan (\($0)).png" }) { folder in
+      let lines = (0..<20).map { line.replacing("N", with: "\($0)").replacing("LABEL", with: "\($0 % 2)") }
+      try folder.write(lines.joined(separator: "\n"), to: "t.txt")
+      let labels = try folder.prepare("table: t.txt\ncolumns: {image: 1, label: 2}").labels
+      #expect(labels.values.count { $0 == "1" } == 10)
+    }
+  }
+
+  @Test func `patient with a number format in only some rows is refused`() throws {
+    try ImageFolder.withNoise((0..<20).map { "\($0).png" }) { folder in
+      var random = RandomGenerator(seed: 1)
+      let rows = (0..<20).map { ["\($0).png", " t='n' s='\($0 / 10)'><v>\($0 % 10)</v>", "\($0 % 2)"] }
+      let data = workbook(of: [["image", "patient", "label"]] + rows, formats: ["\"P\"000"], using: &random)
+      try folder.write(data, to: "t.xlsx")
+      #expect(folder.message("table: t.xlsx")?.contains("`0` is shown as `P000`") == true)
+    }
+  }
+
   @Test func `list of a split with two columns of numbers is refused`() throws {
     let rows = { (number: Int) -> [String] in ["\(number % 2)"] }
     try withTable("label", rows) { folder in

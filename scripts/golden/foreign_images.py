@@ -164,6 +164,13 @@ def channel_cases():
     add("OME missing page", ome(noise(3, 2, 5), (0, 0, 0, 1), (1, 1, 0, 1), (2, 0, 1, 1)), refusal="2 channels")
     for kind in ["imagej", "ome"]:
         add(f"4 channels of {kind}", stack("CYX", channels=4, **{kind: True}), refusal="4 channels, and at most 3")
+    add("slices as colors", stack("ZYX", photometric="rgb", planarconfig="separate"), refusal="stored as colors")
+    add("channel as alpha", stack("CYX", channels=4, photometric="rgb", planarconfig="separate"), refusal="as colors")
+    add("truncated pages", stack("CYX", truncate=True), refusal="only its first page")
+    companion = '<OME><BinaryOnly MetadataFile="a.companion.ome"/></OME>'
+    add("OME companion", tiff(noise(2, 2, 5), description=companion, metadata=None), refusal="another file says")
+    pages = [noise(2, 5, 3) for _ in range(4)]
+    add("appended colors", tiff(*pages, photometric="rgb", metadata={"axes": "YXC"}), np.array(pages))
     add("channels in color", stack("CYXS", ome=True, photometric="rgb"), refusal="6 channels")
 
 
@@ -177,7 +184,7 @@ def page_cases():
     for modes in [("L", "RGB", "LA", "RGBA"), ("RGBA", "L", "P", "LA")]:
         images = [Image.fromarray(page).convert(mode) for page, mode in zip(gray, modes)]
         add(f"pages {' '.join(modes)}", pages(*images), np.repeat(gray[..., None], 1 if modes[0] == "L" else 3, -1))
-    add("colors after gray", pages(Image.fromarray(gray[0]), Image.fromarray(noise(2, 5, 3))), refusal="a page has colors")
+    add("colors after gray", pages(Image.fromarray(gray[0]), Image.fromarray(noise(2, 5, 3))), refusal="later pages have colors")
     add("half precision", tiff(np.zeros((2, 5), np.float16)), refusal="1 x 16 bits")
     add("slices in one page", tiff(noise(2, 2, 5), volumetric=True, metadata=None), refusal="2 slices in one")
     empty_tag = tiff(gray[0], extratags=[(34022, "B", 0, b"", False)], metadata=None)

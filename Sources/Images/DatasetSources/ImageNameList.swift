@@ -58,7 +58,7 @@ package struct ImageNameList {
   private static func table(ofList path: String, images: ImageNameIndex) throws -> CSVTable {
     let text = try DocumentFile.text(path: path, expected: "a list of images", limit: .tableBytes)
     let lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
-    let words = lines.map { $0.split { $0.isWhitespace || $0 == "," || $0 == ";" } }
+    let words = lines.map { $0.split { $0.isWhitespace || ",;\"".contains($0) } }
     var readings = [(title: "line", names: lines.map(trimmed))]
     let width = min(words.map(\.count).max() ?? 0, 10)
     for start in 0..<width where width > 1 {
@@ -69,7 +69,12 @@ package struct ImageNameList {
       }
       readings.append(("word \(start + 1)", names))
     }
-    let counts = width > 1 ? readings.map { Double(images.matchCount(of: $0.names)) } : [0]
+    // Beside the names of files, numbers are labels, even if images have such names.
+    let ofFiles = readings.filter { reading in
+      2 * reading.names.count { CSVTable.containsImageName([$0]) } > words.count { !$0.isEmpty }
+    }
+    if !ofFiles.isEmpty { readings = ofFiles }
+    let counts = readings.count > 1 ? readings.map { Double(images.matchCount(of: $0.names)) } : [0]
     readings = descendingOrder(of: counts).map { readings[$0] }
     let rows = lines.indices.map { line in readings.map { $0.names[line] } }
     var list = CSVTable(file: path, columns: readings.map(\.title), rows: rows)

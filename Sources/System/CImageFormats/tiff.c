@@ -210,7 +210,7 @@ static int add_row(
     const uint8_t opaque[2] = {255, 255}, *alpha = channels > colors ? from + colors * size : opaque;
     if ((colors > kept_colors && memcmp(from, from + size, 2 * size) != 0) ||
         (image->channels == kept_colors && memcmp(alpha, opaque, size) != 0)) {
-      return heatsweep_image_unsupported(image, "a page has colors or transparency, and the first one has none");
+      return heatsweep_image_unsupported(image, "only later pages have colors or transparency; save all pages alike");
     }
     for (size_t channel = 0; channel < image->channels; channel++) {
       memcpy(to + channel * size, channel < kept_colors ? from + channel % colors * size : alpha, size);
@@ -293,7 +293,7 @@ static int begin_frame(
   if (frame->width == image->width && frame->height == image->height && frame->type == image->type &&
       (frame->channels == image->channels || image->type != HEATSWEEP_FLOAT)) return 1;
   return heatsweep_image_unsupported(
-      image, "expected images of one size and type, found %u x %u x %u and %u x %u x %u",
+      image, "expected images of one size and type, found %u x %u x %u and %u x %u x %u; save them separately",
       image->height, image->width, image->channels, frame->height, frame->width, frame->channels);
 }
 

@@ -34,7 +34,12 @@ extension CSVTable {
         let image = (columns[FieldName.image] ?? FieldName.image).lowercased()
         let beginsWithFile =
           ["1", first.cells[0].lowercased()].contains(image) || rows.contains { containsImageName([$0.cells[0]]) }
-        for index in rows.indices where beginsWithFile { rows[index].joinFileName(keeping: minWidth) }
+        // If all lines have the same words, the stated columns are these words, unless one is the end of a name.
+        let others = columns.filter { $0.key != FieldName.image }.values.compactMap { Int($0) }
+        let isRegular =
+          rows.allSatisfy { $0.cells.count == first.cells.count }
+          && !containsImageName(first.cells.enumerated().filter { others.contains($0.offset + 1) }.map(\.element))
+        for index in rows.indices where beginsWithFile && !isRegular { rows[index].joinFileName(keeping: minWidth) }
       }
       return try CSVTable(rows, file: rows.first?.file ?? path, isHeader: isHeader)
     }

@@ -74,6 +74,7 @@ package struct TableSource: Codable, Sendable, Equatable {
     let naming = [FieldName.image, FieldName.fileName, FieldName.mask, FieldName.patient]
     for name in (naming + placeholders).filter({ $0 != FieldName.label }).map({ columns[$0] ?? $0 }) {
       guard let column = Self.index(ofColumn: name, in: csv) else { continue }
+      try csv.requireOneName(inColumn: column)
       for row in csv.rows.indices where csv.rows[row].shownCells[column] != nil {
         csv.rows[row].cells[column] = csv.rows[row].name(at: column)
       }
@@ -116,5 +117,18 @@ package struct TableSource: Codable, Sendable, Equatable {
     guard let index else { return false }
     let first = csv.rows.first { !$0.cells[index].isEmpty }?.cells[index] ?? ""
     return columns[FieldName.image] != nil || CSVTable.containsImageName([first])
+  }
+}
+
+extension CSVTable {
+  /// Throws if a number has a format in only some of its cells, which would make two patients of one.
+  fileprivate func requireOneName(inColumn column: Int) throws {
+    let formatted = rows.filter { $0.name(at: column) != trimmed($0.cells[column]) }
+    let byNumber = Dictionary(formatted.map { ($0.cells[column], $0) }) { first, _ in first }
+    for row in rows where row.shownCells[column] == nil {
+      guard let other = byNumber[row.cells[column]] else { continue }
+      let shown = "\(quoted(row.cells[column])) is shown as \(quoted(other.name(at: column))) in line \(other.line)"
+      throw DatasetError(row.location, "\(shown); give all cells of \(quoted(columns[column])) one number format")
+    }
   }
 }

@@ -61,13 +61,14 @@ struct TIFFLayout {
     let channels = Set(places.map { $0[0] }).sorted()
     let stated = runs.map { $0.sizes[0] }.max() ?? 1
     let found = "\(TIFF.problem)its header states \(stated) channels"
+    let other = "If they are slices, say so: with Fiji's Stack to Hyperstack, or tifffile's `axes`"
     guard places.count == pageCount, volumes.joined().allSatisfy({ $0.map { places[$0][0] } == channels }) else {
       // Programs that extract a page keep the description.
-      if stated <= 1 || pageCount == 1 { return nil }
-      throw bytes.unsupported("\(found), which do not fit its \(pageCount) pages. Save it again with Fiji")
+      if stated <= samples || pageCount == 1 { return nil }
+      throw bytes.unsupported("\(found), which do not fit its \(pageCount) pages. Save each series again. \(other)")
     }
     guard channels.count <= (samples == 1 ? 3 : 1) else {
-      throw bytes.unsupported("\(found), and at most 3 can be used. Choose them, as with Fiji's Arrange Channels")
+      throw bytes.unsupported("\(found), and at most 3 can be used. Choose them with Fiji's Arrange Channels. \(other)")
     }
     hasChannels = channels.count > 1 || (samples > 1 && stated > 1)
   }
@@ -90,6 +91,7 @@ struct TIFFLayout {
       return [Run(sizes: sizes, order: value("order").flatMap { $0.count == 3 ? $0 : nil } ?? "")]
     }
     if let array = try? JSONDecoder().decode(ShapedArray.self, from: Data(text.utf8)) {
+      if let problem = array.problem(samples: samples) { throw bytes.unsupported(TIFF.problem + problem) }
       let sizes = "CZT".map { axis in zip(array.axes, array.shape).first { $0.0 == axis }.map { "\($0.1)" } }
       return [Run(sizes: sizes.map { number($0) ?? 1 }, order: String(array.axes.reversed()))]
     }
@@ -97,6 +99,10 @@ struct TIFFLayout {
     guard let root = try? XMLTree(parsing: Data(text.utf8), file: bytes.file) else {
       if pageCount == 1 || text.contains("SizeC=\"1\"") { return [] }
       throw bytes.failure("\(TIFF.problem)its OME header, which tells channels from slices, is no valid XML")
+    }
+    guard root["BinaryOnly"] == nil || pageCount == 1 else {
+      throw bytes.unsupported(
+        "\(TIFF.problem)another file says what its pages are; save the image as one OME-TIFF file")
     }
     let blocks = root.children.compactMap { $0["Pixels"] }.enumerated().flatMap { series, pixels in
       let blocks = pixels.children.filter { $0.name == "TiffData" }
@@ -124,5 +130,15 @@ struct TIFFLayout {
   private struct ShapedArray: Decodable {
     let axes: String
     let shape: [Int]
+    let truncated: Bool?
+
+    /// Returns the reason why the pages do not hold the array as an image.
+    func problem(samples: Int) -> String? {
+      if truncated == true { return "it lists only its first page; save it without `truncate`" }
+      // By default, tifffile stores any axis of 3 or 4 before the rows as colors and alpha.
+      let axis = axes.hasSuffix("YX") ? axes.dropLast(2).last : nil
+      guard samples > 1, axis == "Z" || axis == "T" || axis == "C" && samples == 4 else { return nil }
+      return "its \(samples) slices or channels are stored as colors; save it with `photometric='minisblack'`"
+    }
   }
 }

@@ -188,7 +188,7 @@ package enum StackReader {
 
   private static func volumes(in image: DecodedImage, _ location: String) throws -> [PixelStack] {
     guard let volumes = image.volumes, volumes.count > 1 else { return [try stack(image, location)] }
-    let text = "its \(image.frameCount) frames are read as \(volumes.count) volumes, by their stacks and positions"
+    let text = "its \(image.frameCount) frames are read as \(volumes.count) volumes, as its header states"
     return try volumes.map { frames in
       var stack = try stack(image.selecting(frames: frames), location)
       stack.isVolume = true
@@ -323,8 +323,10 @@ extension PixelStack {
       // 65,535 is 257 x 255.
       let steps: [Float] = image.bitDepth == .uint16 ? [1, 257] : [1]
       let step = steps.first { step in image.slices.joined().allSatisfy { UInt8(exactly: $0 / step) != nil } }
-      guard let step else { return nil }
-      image.slices = image.slices.map { $0.map { $0 / step } }
+      // Floats of only 0 and 1 are black and white.
+      let isBinary = image.bitDepth == .unknown && image.dicomFrames.isEmpty && image.slices.joined().max() == 1
+      guard let step = isBinary && step != nil ? 1 / 255 : step else { return nil }
+      image.slices = image.slices.map { $0.map { ($0 / step).rounded() } }
       // Gray DICOM frames have windows.
       image.bitDepth = image.channels == 1 && !image.dicomFrames.isEmpty ? .unknown : .uint8
       return image

@@ -48,7 +48,10 @@ enum DICOM: DecodableImageFormat {
 
     let compressions = ["4.10": "MPEG", "4.11": "JPEG XL", "4.20": "High-Throughput JPEG 2000"]
     if let name = compressions.first(where: { hasSyntax($0.key) }) { return "it is compressed as \(name.value)" }
-    return samples.is_unsupported == 1 && ["4", "5"].contains(where: hasSyntax) ? String(cArray: samples.message) : nil
+    let message = String(cArray: samples.message)
+    // Decompressing does not make an image smaller.
+    guard samples.is_unsupported == 1, !message.hasPrefix("expected at most") else { return nil }
+    return ["4", "5"].contains(where: hasSyntax) ? message : nil
   }
 }
 
