@@ -84,7 +84,7 @@ import Testing
     for stored in [channels - 1, channels] {
       try inTemporaryDirectory { url in
         let folder = try ImageFolder(url, [])
-        let values = speckles(6 * 1024).flatMap { ([UInt8](repeating: $0, count: channels - 1) + [255]).prefix(stored) }
+        let values: [UInt8] = speckles(6 * 1024).flatMap { gray in (1...stored).map { $0 < channels ? gray : 255 } }
         try folder.write(NumPyWriter.npy(shape: [6, 32, 32, stored], uint8: values), to: "images.npy")
         try folder.write(NumPyWriter.npy(shape: [6], int64: [0, 1, 0, 1, 0, 1]), to: "labels.npy")
         images.insert(try folder.prepare("npy: {images: images.npy, labels: labels.npy}").training.bytes(of: 0))

@@ -37,7 +37,7 @@ extension ManifestEntry {
     guard case .array(let file) = source, let array = try? NumPyArray(contentsOf: file), array.shape.count >= 3 else {
       return nil
     }
-    let hasChannels = array.shape.count == 3 && allowsColor && [1, 3, 4].contains(array.shape[2])
+    let hasChannels = array.shape.count == 3 && allowsColor && (1...4).contains(array.shape[2])
     return hasChannels ? nil : try ImageArray(array, location: file.path, allowsColor: allowsColor)
   }
 }
