@@ -36,6 +36,12 @@ package struct DecimalNotation {
   /// Returns the value with each decimal mark that fits; none for a cell without any separator.
   private static func readings(of cell: String) -> [Character: Double] {
     guard Int(cell) == nil, cell.utf8.count <= 40, cell.contains(where: ".,\(spaces)".contains) else { return [:] }
+    // Splitting is slow, and a wide table has a million numbers such as `3.25` and `3.250`.
+    if strspn(cell, "0123456789.-") == cell.utf8.count, let number = Double(cell) {
+      let halves = cell.utf8.split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
+      let mayBeThousands = halves.last?.count == 3 && (1..<1000).contains(abs(number))
+      return mayBeThousands ? [".": number, ",": (1000 * number).rounded()] : [".": number]
+    }
     let pairs: [(mark: Character, separators: String)] = [(".", ",\(spaces)"), (",", ".\(spaces)")]
     return pairs.reduce(into: [:]) { values, pair in
       let parts = cell.split(separator: pair.mark, maxSplits: 1, omittingEmptySubsequences: false)

@@ -25,7 +25,7 @@ struct SheetCells {
     self.strings = strings
     is1904 = ["1", "true"].contains(book["workbookPr"]?.text("date1904"))
     needsCalculation = ["1", "true"].contains(book["calcPr"]?.text("fullCalcOnLoad"))
-    let defined = styles?["numFmts"]?.children.map { ($0.text("numFmtId"), $0.text("formatCode") ?? "") } ?? []
+    let defined = styles?["numFmts"]?.children.map { ($0.text("numFmtId"), $0["formatCode"]?.text ?? "") } ?? []
     let codes = Dictionary(defined) { first, _ in first }
     formatsByStyle = (styles?["cellXfs"]?.children.filter { $0.name == "xf" } ?? []).map { style in
       guard let code = codes[style.text("numFmtId")] else {

@@ -112,7 +112,7 @@ package struct ColumnScreening: Codable, Sendable, Equatable {
     }.map {
       try name($0, in: "not_shortcuts")
     }
-    for index in columns.indices {
+    for index in columns.indices where !dismissed.isEmpty {
       screening.columns[index].isDismissed = dismissed.contains(columns[index].name)
     }
     guard let group = screening.group else { return screening }

@@ -116,6 +116,20 @@ package struct ScreenedColumn: Codable, Sendable, Equatable {
   }
 }
 
+extension KeyedDecodingContainer {
+  /// The synthesized decoder takes this overload. The generic one looks up the type of each count, which is slow.
+  fileprivate func decode(_: [[Int]].Type, forKey key: Key) throws -> [[Int]] {
+    var rows = try nestedUnkeyedContainer(forKey: key)
+    var table: [[Int]] = []
+    while !rows.isAtEnd {
+      var row = try rows.nestedUnkeyedContainer()
+      table.append([])
+      while !row.isAtEnd { table[table.count - 1].append(try row.decode(Int.self)) }
+    }
+    return table
+  }
+}
+
 /// Operations on tables of counts that are indexed by `[value][class]`.
 extension [[Int]] {
   fileprivate var transposed: [[Int]] { (first?.indices ?? 0..<0).map { column in map { $0[column] } } }
