@@ -57,8 +57,8 @@ import Testing
           images.csv line 4: column `image`: 2 files match `c`, such as `part_1/c.jpg` and `part_3/c.png`. Set \
           `data.root` (or `external.root`) to the folder with the right files
           """)
-      try folder.write(table("image,label", ["E.png"]), to: "images.csv")
-      #expect(folder.message("table: images.csv") == "images.csv line 2: column `image`: file not found: `E.png`")
+      try folder.write(table("image,label", ["g.png"]), to: "images.csv")
+      #expect(folder.message("table: images.csv") == "images.csv line 2: column `image`: file not found: `g.png`")
     }
   }
 
