@@ -2,7 +2,7 @@ import Documents
 
 /// Finds the images to which the names in a list or in a table refer.
 ///
-/// A name may lack the extension, have other capitals, and have more or fewer leading folders than the path of its image.
+/// A name may lack the extension, and have other capitals and more or fewer leading folders than the path of its image.
 package struct ImageNameIndex {
   private let indicesByName: [String: [Int]]
   private var namesByEnding: [ArraySlice<String>: [String]] = [:]

@@ -44,7 +44,7 @@ package struct Following: Encodable, Sendable, Equatable {
     in experiment: String = ""
   ) {
     let large = reliances.filter(\.isLarge)
-    // Of the followed cues, the first one stays, then those that the user has named, and those that mislead in the test.
+    // Of the followed cues, the first one stays, then those that the user has named, and those that mislead.
     let followed = large.filter(\.isFollowed)
     let preferred = followed.prefix(1) + followed.filter { named?.contains($0.cue.name) == true }
     let kept = (preferred + followed.filter(\.isReversed) + large).map(\.cue.id).uniqued().prefix(Self.maxCount)
