@@ -8,6 +8,7 @@ import base64
 import io
 import json
 import pathlib
+from typing import Any
 
 import numpy as np
 import pydicom
@@ -18,14 +19,14 @@ from pydicom import uid
 PATH = pathlib.Path(__file__).parents[2] / "Tests" / "ImagesTests" / "Golden" / "foreign.json"
 STORAGE = "1.2.840.10008.5.1.4.1.1."
 random = np.random.default_rng(3)
-cases = []
+cases: list[dict[str, Any]] = []
 
 
-def noise(*shape, dtype=np.uint8):
+def noise(*shape: int, dtype: Any = np.uint8) -> Any:
     return random.integers(0, np.iinfo(dtype).max, shape, dtype)
 
 
-def add(name, file, values=None, **expected):
+def add(name: str, file: bytes, values: Any = None, **expected: Any) -> None:
     """Adds a file with its values, frames x rows x columns x channels, and its `volumes`; or with its `refusal`."""
     if values is not None:
         expected |= {"shape": values.shape, "values": values.ravel().tolist()}
@@ -35,20 +36,20 @@ def add(name, file, values=None, **expected):
 # DICOM
 
 
-def item(**elements):
+def item(**elements: Any) -> Any:
     dataset = pydicom.Dataset()
     dataset.update(elements)
     return dataset
 
 
-def dicom(kind, values, **elements):
+def dicom(kind: str, values: Any, **elements: Any) -> Any:
     dataset = item(SOPClassUID=kind, SOPInstanceUID="1.2", **elements)
     colors = "RGB" if values.shape[-1] == 3 else "MONOCHROME2"
     dataset.set_pixel_data(values, colors, 8 * values.itemsize, generate_instance_uid=False)
     return dataset
 
 
-def add_dicom(name, dataset, refusal=None):
+def add_dicom(name: str, dataset: Any, refusal: str | None = None) -> None:
     file = io.BytesIO()
     dataset.save_as(file, enforce_file_format=True)
     if refusal:
@@ -57,12 +58,13 @@ def add_dicom(name, dataset, refusal=None):
     add(name, file.getvalue(), values.reshape(-1, dataset.Rows, dataset.Columns, dataset.SamplesPerPixel))
 
 
-def class_cases():
+def class_cases() -> None:
     """Each storage class of images. The frames have a spacing and no position, as in OCT."""
     others = ["Parametric Map", "Segmentation", "Enhanced US Volume", "Ophthalmic Thickness Map", "Corneal Topography",
               "Ophthalmic Optical Coherence Tomography B-scan"]
     for kind, (name, category, *_) in uid.UID_dictionary.items():
-        if category == "SOP Class" and "Storage" in name and ("Image Storage" in name or name.startswith(tuple(others))):
+        is_image = "Image Storage" in name or name.startswith(tuple(others))
+        if category == "SOP Class" and "Storage" in name and is_image:
             shared = item(PixelMeasuresSequence=[item(PixelSpacing=[1, 1], SliceThickness=1)])
             groups = {"SharedFunctionalGroupsSequence": [shared], "PerFrameFunctionalGroupsSequence": [item(), item()]}
             add_dicom(name, dicom(kind, noise(2, 2, 2), **groups))
@@ -86,20 +88,20 @@ def class_cases():
     add("newer transfer syntax", file.getvalue().replace(b"1.2.4.50", b"1.2.1.98"), refusal="1.2.840.10008.1.2.1.98")
 
 
-def encapsulated(values, frames, syntax, **options):
+def encapsulated(values: Any, frames: list[bytes], syntax: str, **options: Any) -> Any:
     dataset = dicom(STORAGE + "3.1", values)
     dataset.PixelData = pydicom.encaps.encapsulate(frames, **options)
     dataset.file_meta.TransferSyntaxUID = syntax
     return dataset
 
 
-def fragment_cases():
+def fragment_cases() -> None:
     for count, fragments, has_table in [(3, 2, True), (3, 5, False), (1, 9, False)]:
         values = noise(count, 4, 5)
-        frames = [io.BytesIO() for _ in values]
-        for frame, pixels in zip(frames, values):
+        files = [io.BytesIO() for _ in values]
+        for frame, pixels in zip(files, values):
             Image.fromarray(pixels).save(frame, "JPEG2000", no_jp2=True)
-        frames = [frame.getvalue() for frame in frames]
+        frames = [frame.getvalue() for frame in files]
         dataset = encapsulated(values, frames, uid.JPEG2000Lossless, fragments_per_frame=fragments, has_bot=has_table)
         add_dicom(f"{count} frames of {fragments} fragments", dataset)
 
@@ -107,7 +109,7 @@ def fragment_cases():
 # TIFF
 
 
-def tiff(*arrays, **options):
+def tiff(*arrays: Any, **options: Any) -> bytes:
     file = io.BytesIO()
     kind = {key: options.pop(key, False) for key in ["imagej", "ome"]}
     with tifffile.TiffWriter(file, **kind) as writer:
@@ -116,7 +118,7 @@ def tiff(*arrays, **options):
     return file.getvalue()
 
 
-def add_tiff(name, file, volumes):
+def add_tiff(name: str, file: bytes, volumes: list[list[int]]) -> None:
     """Adds the series that tifffile finds, with their channels as red, green and blue."""
     frames = []
     for series in tifffile.TiffFile(io.BytesIO(file)).series:
@@ -128,8 +130,8 @@ def add_tiff(name, file, volumes):
     add(name, file, np.array(frames), volumes=volumes)
 
 
-def channel_cases():
-    def stack(axes, dtype=np.uint8, count=1, **options):
+def channel_cases() -> None:
+    def stack(axes: str, dtype: Any = np.uint8, count: int = 1, **options: Any) -> bytes:
         sizes = {"T": 2, "Z": 3, "C": options.pop("channels", 2), "Y": 2, "X": 5, "S": 3}
         arrays = [noise(*[sizes[axis] for axis in axes], dtype=dtype) for _ in range(count)]
         return tiff(*arrays, metadata={"axes": axes}, **options)
@@ -148,17 +150,19 @@ def channel_cases():
     add_tiff("OME series", stack("ZCYX", count=2, ome=True), two)
     add_tiff("OME colors", stack("ZYXS", ome=True, photometric="rgb"), [[0, 1, 2]])
     for planar, shape, axes in [("contig", (4, 5, 2), "YXS"), ("separate", (2, 4, 5), "SYX")]:
-        add_tiff(f"OME {planar} samples", tiff(noise(*shape), ome=True, planarconfig=planar, metadata={"axes": axes}), [[0]])
+        file = tiff(noise(*shape), ome=True, planarconfig=planar, metadata={"axes": axes})
+        add_tiff(f"OME {planar} samples", file, [[0]])
     add_tiff("tifffile axes", stack("CZYX"), [[0, 1, 2]])
 
-    def ome(values, *blocks):
+    def ome(values: Any, *blocks: tuple[int, int, int, int]) -> bytes:
         data = "".join(f'<TiffData IFD="{page}" FirstC="{channel}" FirstZ="{z}"><UUID>urn:uuid:{file}</UUID></TiffData>'
                        for page, channel, z, file in blocks)
         sizes = 'DimensionOrder="XYCZT" SizeX="5" SizeY="2" SizeC="2" SizeZ="2" SizeT="1" Type="uint8"'
         xml = f'<OME UUID="urn:uuid:1"><Image><Pixels {sizes}>{data}</Pixels></Image></OME>'
         return tiff(values, description=xml, metadata=None)
 
-    add_tiff("OME pages in any order", ome(noise(4, 2, 5), (2, 0, 0, 1), (0, 1, 0, 1), (1, 0, 1, 1), (3, 1, 1, 1)), [[0, 1]])
+    shuffled = ome(noise(4, 2, 5), (2, 0, 0, 1), (0, 1, 0, 1), (1, 0, 1, 1), (3, 1, 1, 1))
+    add_tiff("OME pages in any order", shuffled, [[0, 1]])
     values = noise(2, 2, 5)
     add("OME file per channel", ome(values, (0, 0, 0, 2), (1, 0, 1, 2), (0, 1, 0, 1), (1, 1, 1, 1)), values[..., None])
     add("OME missing page", ome(noise(3, 2, 5), (0, 0, 0, 1), (1, 1, 0, 1), (2, 0, 1, 1)), refusal="2 channels")
@@ -174,8 +178,8 @@ def channel_cases():
     add("channels in color", stack("CYXS", ome=True, photometric="rgb"), refusal="6 channels")
 
 
-def page_cases():
-    def pages(*images):
+def page_cases() -> None:
+    def pages(*images: Any) -> bytes:
         file = io.BytesIO()
         images[0].save(file, "TIFF", save_all=True, append_images=images[1:])
         return file.getvalue()
@@ -184,7 +188,8 @@ def page_cases():
     for modes in [("L", "RGB", "LA", "RGBA"), ("RGBA", "L", "P", "LA")]:
         images = [Image.fromarray(page).convert(mode) for page, mode in zip(gray, modes)]
         add(f"pages {' '.join(modes)}", pages(*images), np.repeat(gray[..., None], 1 if modes[0] == "L" else 3, -1))
-    add("colors after gray", pages(Image.fromarray(gray[0]), Image.fromarray(noise(2, 5, 3))), refusal="later pages have colors")
+    mixed = pages(Image.fromarray(gray[0]), Image.fromarray(noise(2, 5, 3)))
+    add("colors after gray", mixed, refusal="later pages have colors")
     add("half precision", tiff(np.zeros((2, 5), np.float16)), refusal="1 x 16 bits")
     add("slices in one page", tiff(noise(2, 2, 5), volumetric=True, metadata=None), refusal="2 slices in one")
     empty_tag = tiff(gray[0], extratags=[(34022, "B", 0, b"", False)], metadata=None)
