@@ -3,6 +3,7 @@ import Documents
 import Files
 import Foundation
 import ModelExchange
+import Models
 import Networks
 import Studies
 import StudyTestKit
@@ -77,7 +78,7 @@ import TrialTestKit
   ]) func `processors of EfficientNet and MobileViT give their values`(fields: String, expected: [Double]) throws {
     try Data("{\(fields)}".utf8).write(to: directory.appending(path: "preprocessor_config.json"))
     var network = Network.compact
-    network.inputNormalization = try load(file.path).experiments[0].arms[0].inputNormalization
+    network.inputNormalization = WeightsConfiguration(of: directory.appending(path: "mine.onnx")).normalization
     let found = network.normalized(Tensor([1, 1, 1, 3], [200, 120, 40].map { $0 / 127.5 - 1 }))
     #expect(relativeError(found.array, expected) < 1e-4)
   }

@@ -13,11 +13,11 @@ extension EndToEndTests {
     /// Writes 40 images of noise, of which the healthy ones have a gray of about 140, and the ill ones of 220.
     init() throws {
       sandbox = try StudySandbox()
-      var rows = ["image,Mass,Edema"]
+      var rows = ["image,Mass,Edema,Scar"]
       for number in 0..<40 {
         let path = "scans/\(["healthy", "ill"][number % 2])/\(number).png"
         try write((0..<1024).map { UInt8(134 + 80 * (number % 2) + ($0 * $0 * (2 * number + 7)) % 97 % 13) }, to: path)
-        rows.append("\(path),\(number % 2),\(1 - number % 2)")
+        rows.append("\(path),\(number % 2),\(1 - number % 2),\(number / 2 % 2)")
       }
       try sandbox.write(rows.joined(separator: "\n"), to: "labels.csv")
       try write(Array(repeating: 180, count: 1024), to: "gray.png")
