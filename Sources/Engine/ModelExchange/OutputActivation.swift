@@ -26,7 +26,8 @@ package enum OutputActivation: String, CaseIterable, Sendable {
   /// Returns a network whose outputs are logits, and its weights, given one whose outputs need this activation.
   /// - Parameter label: the output that is to give the two logits of a label; `nil` for one logit per output.
   package func logits(of imported: ImportedNetwork, label: Int? = nil) throws -> (Network, PretrainedWeights) {
-    var (extended, weights) = (imported.network, imported.weights)
+    var extended = imported.network
+    var weights = imported.weights
     if let label { try extended.pair(output: label, weights: &weights) }
     if imported.hasSingleOutput || label != nil {
       guard self == .identity else { return (extended, PretrainedWeights(weights)) }

@@ -26,7 +26,8 @@ struct TIFFLayout {
 
   /// Fails if the file does not say what its pages are. They are then the slices of a volume.
   init?(_ bytes: FileBytes) throws(ImageFileError) {
-    var (frames, samples) = (UInt32(0), UInt16(1))
+    var frames = UInt32(0)
+    var samples = UInt16(1)
     let text = bytes.data.withUnsafeBytes {
       heatsweep_tiff_describe($0.bindMemory(to: UInt8.self).baseAddress, $0.count, &frames, &samples)
     }

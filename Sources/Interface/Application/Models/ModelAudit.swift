@@ -45,7 +45,8 @@ package struct ModelAudit {
 
   /// Reads the images, except those on which the model was trained.
   package init(_ file: ModelSource.File, on dataset: ExternalDataset) throws {
-    let (pipeline, path) = (file.pipeline, file.path)
+    let pipeline = file.pipeline
+    let path = file.path
     self.pipeline = pipeline
     thirdParty = file.thirdParty
     self.path = path
