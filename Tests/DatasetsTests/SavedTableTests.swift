@@ -220,7 +220,7 @@ import Testing
     arguments: [
       ("shift_jis", "表\\~", [0x95, 0x5C, 0x5C, 0x7E]), ("SJIS", "〜\\", [0x81, 0x60, 0x5C]), ("latin-1", "é", [0xE9]),
       ("utf-8-sig", "é", [0xC3, 0xA9]), ("mac_roman", "é", [0x8E]), ("euc_kr", "가", [0xB0, 0xA1]),
-      ("koi8_r", "я", [0xD1]), ("iso8859_15", "€", [0xA4]), ("1252", "€", [0x80]),
+      ("johab", "\\", [0x5C]), ("koi8_r", "я", [0xD1]), ("iso8859_15", "€", [0xA4]), ("1252", "€", [0x80]),
     ] as [(String, String, [UInt8])])
   func `encodings have the names and the letters of pandas`(encoding: String, text: String, bytes: [UInt8]) throws {
     #expect(try read(Data("label\n".utf8) + bytes, encoding: encoding) == [["label"], [text]])
@@ -288,29 +288,48 @@ import Testing
       try folder.write("image,label", (0..<20).map { "\($0).png,\($0 % 2)" } + ["my scan.png,1"], to: "t.csv")
       try folder.write((0..<10).map { "other_\($0).png \($0 % 2)\n" }.joined(), to: "test.txt")
       #expect(folder.message("table: t.csv\nsplit: {test: test.txt}")?.contains("found `other_0.png`") == true)
+      try folder.write((0..<10).map { "other_\($0) \($0 % 2)\n" }.joined(), to: "test.txt")
+      #expect(folder.message("table: t.csv\nsplit: {test: test.txt}")?.contains("found `other_0") == true)
       try folder.write("P1 \"my scan.png\" 1\nP2 4.png 0\n", to: "test.txt")
       let names = try folder.prepare("table: t.csv\nsplit: {test: test.txt}").names[.test]
       #expect(names?.sorted() == ["4.png", "my scan.png"])
     }
   }
 
-  @Test(arguments: ["N LABEL masks/N.png site", "scan (N).png LABEL"])
-  func `lines with equally many words keep their columns`(line: String) throws {
-    try ImageFolder.withNoise((0..<20).map { line.hasPrefix("N") ? "\($0).png" : "scan (\($0)).png" }) { folder in
-      let lines = (0..<20).map { line.replacing("N", with: "\($0)").replacing("LABEL", with: "\($0 % 2)") }
+  @Test(arguments: [
+    ("N", " LABEL masks/N.png site"), ("scan (N).png", " LABEL"), ("benign case (N).png", " LABEL"),
+  ])
+  func `lines with equally many words keep their columns`(name: String, rest: String) throws {
+    let paths = (0..<20).map { name.replacing(".png", with: "").replacing("N", with: "\($0)") + ".png" }
+    try ImageFolder.withNoise(paths) { folder in
+      let lines = (0..<20).map { (name + rest).replacing("N", with: "\($0)").replacing("LABEL", with: "\($0 % 2)") }
       try folder.write(lines.joined(separator: "\n"), to: "t.txt")
       let labels = try folder.prepare("table: t.txt\ncolumns: {image: 1, label: 2}").labels
       #expect(labels.values.count { $0 == "1" } == 10)
     }
   }
 
-  @Test func `patient with a number format in only some rows is refused`() throws {
-    try ImageFolder.withNoise((0..<20).map { "\($0).png" }) { folder in
+  @Test(arguments: [(["\"P\"000"], true), (["\"P\"000", "0_ "], true), (["0.00"], false)])
+  func `patient is refused if a number format renames only some rows`(formats: [String], isRefused: Bool) throws {
+    try ImageFolder.withNoise((0..<40).map { "\($0).png" }) { folder in
       var random = RandomGenerator(seed: 1)
-      let rows = (0..<20).map { ["\($0).png", " t='n' s='\($0 / 10)'><v>\($0 % 10)</v>", "\($0 % 2)"] }
-      let data = workbook(of: [["image", "patient", "label"]] + rows, formats: ["\"P\"000"], using: &random)
+      let rows = (0..<40).map { ["\($0).png", " t='n' s='\(1 + $0 / 20)'><v>\($0 % 20)</v>", "\($0 % 2)"] }
+      let data = workbook(of: [["image", "patient", "label"]] + rows, formats: formats, using: &random)
       try folder.write(data, to: "t.xlsx")
-      #expect(folder.message("table: t.xlsx")?.contains("`0` is shown as `P000`") == true)
+      if isRefused {
+        #expect(folder.message("table: t.xlsx")?.contains("`0` is shown as `P000`") == true)
+      } else {
+        #expect(try folder.prepare("table: t.xlsx").account.size == "40 images of 20 patients")
+      }
+    }
+  }
+
+  @Test func `folders of a Windows path may have other capitals`() throws {
+    try ImageFolder.withNoise((0..<10).flatMap { ["cat/\($0).png", "dog/\($0).png"] }) { folder in
+      let rows = (0..<10).flatMap { [#"C:\data\CAT\\#($0).png,0"#, #"C:\data\Dog\\#($0).png,1"#] }
+      try folder.write("image,label", rows, to: "t.csv")
+      let labels = try folder.prepare("table: t.csv").labels
+      #expect(labels.count == 20 && labels["cat/3.png"] == "0" && labels["dog/3.png"] == "1")
     }
   }
 

@@ -19,6 +19,7 @@ import Testing
   @Test(arguments: [
     ("{<<: *a, y: 5, w: 6}", "x 1, y 5, w 6"), ("{y: 5, <<: *a}", "x 1, y 5"), ("{<<: [*a, *b]}", "x 1, y 2, z 4"),
     ("{<<: [*b, *a]}", "y 3, z 4"), ("{<<: {<<: *a, x: 7}}", "x 7, y 2"), ("{<<: *a, x: ~}", "y 2"),
+    ("{x: null, x: 2}", "x 2"),
     ("{'<<': 1, x: 'null', y: Null, null: 2}", "<< 1, x null, null 2"),
   ])
   func `merge keys and null work as in PyYAML`(mapping: String, expected: String) throws {

@@ -47,6 +47,11 @@ import Testing
     }
   }
 
+  @Test func `mask of 16 bits keeps the labels in its channels`() throws {
+    let golden = try #require(cases.first { $0.name == "ImageJ labels" })
+    #expect(try ImageDecoder.readMask(FileBytes(golden.file, file: "mask.tif")).values == golden.values)
+  }
+
   @Test(arguments: ["ImageJ hyperstack", "OME series", "OME pages in any order", "tifffile axes"])
   func `changed headers never crash`(name: String) throws {
     let whole = try #require(cases.first { $0.name == name }).file

@@ -104,10 +104,10 @@ final class ExportScriptTests {
           if not hasattr(torch.ops.torchvision, operator):
               library.define(f"{operator}(Tensor dets, Tensor scores, float iou_threshold) -> Tensor")
       import timm.utils
-      model = timm.create_model("resnet10t", num_classes=3)
+      model = timm.create_model("resnet10t", num_classes=3, in_chans=1, global_pool="max")
       average = timm.utils.ModelEmaV2(model)
       average.module.fc.bias.data.fill_(7)
-      options = argparse.Namespace(model="resnet10t", img_size=32, mean=[0.25], std=None)
+      options = argparse.Namespace(model="resnet10t", img_size=32, mean=[0.25], std=None, gp="max", in_chans=1)
       optimizer = torch.optim.SGD(model.parameters(), lr=0.1)
       timm.utils.CheckpointSaver(model, optimizer, options, model_ema=average).save_checkpoint(0, metric=0.9)
       sys.argv = [sys.argv[1], "timm:resnet10t", "--weights", "model_best.pth.tar", "net.onnx"]
@@ -115,7 +115,8 @@ final class ExportScriptTests {
       """, repositoryRoot.appending(path: "scripts/export-model").path)
     try #require(export.status == 0, "\(export.errors)")
     let properties = ONNXMetadata(try data("net.onnx")).properties
-    #expect(properties["mean"] == "[0.25, 0.25, 0.25]" && properties["input_size"] == "[3, 32, 32]")
+    #expect(properties["mean"] == "[0.25]" && properties["input_size"] == "[1, 32, 32]")
+    #expect(try data("net.onnx").range(of: Data("GlobalAveragePool".utf8)) == nil)
     #expect(try ImportedNetwork(onnx: data("net.onnx"), name: "net").weights["fc/bias"]?.array == [7, 7, 7])
   }
 

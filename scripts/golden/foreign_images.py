@@ -176,6 +176,9 @@ def channel_cases() -> None:
     pages = [noise(2, 5, 3) for _ in range(4)]
     add("appended colors", tiff(*pages, photometric="rgb", metadata={"axes": "YXC"}), np.array(pages))
     add("channels in color", stack("CYXS", ome=True, photometric="rgb"), refusal="6 channels")
+    labels = noise(2, 2, 5, dtype=np.uint16) % 4
+    add_tiff("ImageJ labels", tiff(labels, imagej=True, metadata={"axes": "CYX"}), [[0]])
+    add("ImageJ channels in color", stack("CYXS", imagej=True, photometric="rgb"), refusal="2 channels")
 
 
 def page_cases() -> None:

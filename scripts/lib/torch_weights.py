@@ -7,7 +7,7 @@ import pickle
 import torch
 
 # The entries of a checkpoint that contain the weights; others are the state of an optimizer, for example. As in timm, the moving average comes first.
-WRAPPERS = ("state_dict_ema", "model_ema", "state_dict", "model_state_dict", "model")
+WRAPPERS = ("state_dict_ema", "state_dict", "model_state_dict", "model")
 
 
 def load(path):

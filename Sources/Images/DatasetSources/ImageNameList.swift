@@ -67,6 +67,8 @@ package struct ImageNameList {
         let last = words[start...].first { CSVTable.containsImageName([String($0)]) } ?? words[start]
         return String(line[words[start].startIndex..<last.endIndex])
       }
+      // Further words that mostly repeat are labels.
+      guard start == 0 || 2 * Set(names).count > names.count(where: { !$0.isEmpty }) else { continue }
       readings.append(("word \(start + 1)", names))
     }
     // Beside the names of files, numbers are labels, even if images have such names.

@@ -68,9 +68,10 @@ package enum DocumentFile {
       throw DocumentError(
         file: path, "expected \(name) text, found UTF-8; save all tables as UTF-8, without `encoding`")
     }
-    // iconv reads the bytes of `\` and `~` as the signs of Japanese fonts, which garbles paths.
-    if pythonEncodings[key] == "SHIFT_JIS" {
-      output = Data(String(decoding: output, as: UTF8.self).replacing("¥", with: "\\").replacing("‾", with: "~").utf8)
+    // iconv reads the bytes of `\` and `~` as the signs of Japanese and Korean fonts, which garbles paths.
+    let signs = ["SHIFT_JIS": ["¥": "\\", "‾": "~"], "JOHAB": ["₩": "\\"]]
+    for (sign, character) in signs[pythonEncodings[key] ?? key.uppercased(), default: [:]] {
+      output = Data(String(decoding: output, as: UTF8.self).replacing(sign, with: character).utf8)
     }
     // UTF-16 without a mark is valid UTF-8, with a zero beside each letter.
     let end = output.prefix(2).firstIndex(of: 0) ?? output.count

@@ -107,9 +107,10 @@ final class YAMLParser {
         throw failure(
           "write a space after the hyphen: `- \(DocumentField.truncated(String(text.dropFirst())))`", at: name.line)
       }
-      if let text = name.text, let firstLine = linesByName.updateValue(name.line, forKey: text) {
+      if let text = name.text, let firstLine = linesByName[text] {
         throw failure("duplicate field \(DocumentField.quoted(text))", at: firstLine)
       }
+      if let text = name.text, !items[index + 1].isNull { linesByName[text] = name.line }
       return (name, items[index + 1])
     }
     guard !merged.isEmpty else { return own }

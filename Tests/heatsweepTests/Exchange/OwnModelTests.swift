@@ -96,7 +96,8 @@ extension EndToEndTests {
       try write(arms: "{name: a, model: {onnx: mine.onnx}}")
       try expectSingleLineError(try sandbox.run("check", "study.yaml"), ["sex", "disease", "output: NAME"])
       try write(
-        arms: ["sex", "disease"].map { "{name: \($0), model: {onnx: mine.onnx, output: \($0)}}" }.joined(separator: ",")
+        arms: ["sex", "disease"].map { "{name: \($0), model: {onnx: mine.onnx, output: \($0)}, weights: mine.onnx}" }
+          .joined(separator: ",")
       )
       try sandbox.succeed("run", "study.yaml", "--output", "out")
       let results = try sandbox.rows("out/results.csv")
@@ -127,13 +128,16 @@ extension EndToEndTests {
     @Test func `files of transformers state the classes, the normalization and the size`() throws {
       try writeNetwork(["logits": [(1, -2), (0, 0)]], side: 0)
       try sandbox.write(#"{"id2label": {"0": "ill", "1": "healthy"}}"#, to: "config.json")
-      let processor = #"{"image_mean": [0.5, 0.5, 0.5], "image_std": 0.5, "size": {"height": 32, "width": 32}}"#
+      let processor = #"{"image_mean": [0.5, 0.5, 0.5], "image_std": 0.5, "size": {"shortest_edge": 32}}"#
       try sandbox.write(processor, to: "preprocessor_config.json")
       #expect(isNear(try predict()["probability_healthy"], 0.6824))
       let run = try sandbox.succeed("test", "mine.onnx", "scans", "--patients", "none", "--region", "none")
       #expect(run.output.contains(/test_accuracy +1\.000/), "\(run.output)")
       #expect(run.errors.contains("assuming logits for a softmax (--activation)\n"), "\(run.errors)")
       #expect(run.errors.contains("config.json beside it states outputs in the order ill, healthy"))
+
+      try sandbox.write(#"{"id2label": {"0": "tench", "1": "goldfish", "2": "shark"}}"#, to: "config.json")
+      try expectSingleLineError(try sandbox.run("predict", "mine.onnx", "gray.png"), ["config.json beside it names 3"])
 
       let labels = #"{"id2label": {"0": "LABEL_0", "1": "LABEL_1"}, "problem_type": "multi_label_classification"}"#
       try sandbox.write(labels, to: "config.json")

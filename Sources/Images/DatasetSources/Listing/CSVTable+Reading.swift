@@ -34,15 +34,21 @@ extension CSVTable {
         let image = (columns[FieldName.image] ?? FieldName.image).lowercased()
         let beginsWithFile =
           ["1", first.cells[0].lowercased()].contains(image) || rows.contains { containsImageName([$0.cells[0]]) }
-        // If all lines have the same words, the stated columns are these words, unless one is the end of a name.
-        let others = columns.filter { $0.key != FieldName.image }.values.compactMap { Int($0) }
-        let isRegular =
-          rows.allSatisfy { $0.cells.count == first.cells.count }
-          && !containsImageName(first.cells.enumerated().filter { others.contains($0.offset + 1) }.map(\.element))
+        let isRegular = haveColumnsOfWords(rows, stated: columns)
         for index in rows.indices where beginsWithFile && !isRegular { rows[index].joinFileName(keeping: minWidth) }
       }
       return try CSVTable(rows, file: rows.first?.file ?? path, isHeader: isHeader)
     }
+  }
+
+  /// Whether each word is a column. That is not so if a stated column is the end of a name, or if the first words of
+  /// different files repeat, as in `benign case (1).png 0`.
+  private static func haveColumnsOfWords(_ rows: [Row], stated columns: [String: String]) -> Bool {
+    let others = columns.filter { ![FieldName.image, FieldName.mask].contains($0.key) }.values.compactMap { Int($0) }
+    let files = Set(rows.compactMap { row in row.cells.first { containsImageName([$0]) } })
+    return rows.allSatisfy { $0.cells.count == rows[0].cells.count }
+      && 2 * Set(rows.map(\.cells[0])).count > files.count
+      && !containsImageName(rows[0].cells.enumerated().filter { others.contains($0.offset + 1) }.map(\.element))
   }
 
   static func isWorkbook(_ path: String) -> Bool { path.lowercased().hasSuffix(".xlsx") }

@@ -11,13 +11,14 @@ struct ImageFileIndex {
   /// The files whose names are numbers, by that number. Spreadsheet programs turn `001` into `1`.
   private var filesByNumber: [UInt: FilesByFolder] = [:]
 
+  /// The names of all folders, in lower case.
   private let folderNames: Set<String>
   let paths: [String]
 
   init(_ paths: [String], maskFolders: [String] = []) {
     self.paths = paths
     self.maskFolders = maskFolders
-    folderNames = Set(paths.flatMap(Self.folders))
+    folderNames = Set(paths.flatMap { Self.folders(of: $0.lowercased()) })
     for path in paths {
       let stem = Self.name(of: path).stem
       for folder in Self.endings(of: path.split(separator: "/").dropLast()) {
@@ -37,11 +38,12 @@ struct ImageFileIndex {
       let candidates = filesByStem[name.stem]
         ?? TextNormalization.wholeNumber(String(name.stem)).flatMap({ filesByNumber[$0] })
     else { return [] }
-    let required = folderNames.intersection(path.components.dropLast())
+    let required = folderNames.intersection(path.components.dropLast().map { $0.lowercased() })
     let folders = Self.endings(of: path.components.dropLast()).prefix(path.isOutsideRoot ? .max : 1)
     let byFolder = folders.lazy.map { folder in
       candidates[folder, default: []].filter {
-        (required.isSubset(of: Self.folders(of: $0)) || Self.folders(of: $0).joined(separator: "/") == folder)
+        (required.isSubset(of: Self.folders(of: $0.lowercased()))
+          || Self.folders(of: $0).joined(separator: "/") == folder)
           && (name.fileExtension == nil || Self.name(of: $0).fileExtension == name.fileExtension)
       }
     }

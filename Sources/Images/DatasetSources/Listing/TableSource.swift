@@ -123,9 +123,12 @@ package struct TableSource: Codable, Sendable, Equatable {
 extension CSVTable {
   /// Throws if a number has a format in only some of its cells, which would make two patients of one.
   fileprivate func requireOneName(inColumn column: Int) throws {
-    let formatted = rows.filter { $0.name(at: column) != trimmed($0.cells[column]) }
-    let byNumber = Dictionary(formatted.map { ($0.cells[column], $0) }) { first, _ in first }
-    for row in rows where row.shownCells[column] == nil {
+    func isPlain(_ row: Row) -> Bool {
+      TextNormalization.normalizedID(row.name(at: column)) == TextNormalization.normalizedID(trimmed(row.cells[column]))
+    }
+    guard rows.contains(where: { $0.shownCells[column] != nil }) else { return }
+    let byNumber = Dictionary(rows.filter { !isPlain($0) }.map { ($0.cells[column], $0) }) { first, _ in first }
+    for row in rows where isPlain(row) {
       guard let other = byNumber[row.cells[column]] else { continue }
       let shown = "\(quoted(row.cells[column])) is shown as \(quoted(other.name(at: column))) in line \(other.line)"
       throw DatasetError(row.location, "\(shown); give all cells of \(quoted(columns[column])) one number format")

@@ -116,8 +116,10 @@ package enum ImageDecoder {
     let image = try decode(bytes, minSize, keepsIndices: true)
     let half = Float(image.whiteLevel ?? 1) / 2
     var mask = image.withoutAlpha { value, alpha in alpha > half ? value.rounded() : 0 }.upright
-    // Colors of 16 bits are divided by 257, since 65,535 = 257 x 255.
-    if mask.channels == 3, mask.whiteLevel == 65_535 { mask.values = mask.values.map { ($0 / 257).rounded() } }
+    // Colors of 16 bits are divided by 257, since 65,535 = 257 x 255. Smaller values are labels in channels.
+    if mask.channels == 3, mask.whiteLevel == 65_535, mask.values.contains(where: { $0 > 255 }) {
+      mask.values = mask.values.map { ($0 / 257).rounded() }
+    }
     return mask
   }
 

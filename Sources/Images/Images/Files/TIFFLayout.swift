@@ -34,7 +34,8 @@ struct TIFFLayout {
     guard let text else { return nil }
     defer { free(text) }
     let pageCount = Int(frames)
-    let runs = try Self.runs(in: String(cString: text), bytes, pageCount: pageCount, samples: Int(samples))
+    let description = String(cString: text)
+    let runs = try Self.runs(in: description, bytes, pageCount: pageCount, samples: Int(samples))
     var places: [[Int]] = []
     for run in runs.sorted(by: { $0.page < $1.page }) where places.count <= pageCount {
       let sizes = [run.sizes[0] / Int(samples), run.sizes[1], run.sizes[2]].map { max($0, 1) }
@@ -64,8 +65,8 @@ struct TIFFLayout {
     let found = "\(TIFF.problem)its header states \(stated) channels"
     let other = "If they are slices, say so: with Fiji's Stack to Hyperstack, or tifffile's `axes`"
     guard places.count == pageCount, volumes.joined().allSatisfy({ $0.map { places[$0][0] } == channels }) else {
-      // Programs that extract a page keep the description.
-      if stated <= samples || pageCount == 1 { return nil }
+      // Programs that extract or append a page keep the description. ImageJ's channels are never the colors of a page.
+      if stated <= (description.hasPrefix("ImageJ=") ? 1 : samples) || pageCount == 1 { return nil }
       throw bytes.unsupported("\(found), which do not fit its \(pageCount) pages. Save each series again. \(other)")
     }
     guard channels.count <= (samples == 1 ? 3 : 1) else {

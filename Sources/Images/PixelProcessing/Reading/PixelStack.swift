@@ -318,14 +318,15 @@ extension PixelStack {
       }
     }
     guard Set(images.map(\.bitDepth)).count > 1 else { return images }
+    // Floats of only 0 and 1 are black and white.
+    let isFloat = { (image: PixelStack) in image.bitDepth == .unknown && image.dicomFrames.isEmpty }
+    let areBinary = images.filter(isFloat).compactMap { $0.slices.joined().max() }.max() == 1
     let bytes = images.compactMap { image -> PixelStack? in
       var image = image
       // 65,535 is 257 x 255.
       let steps: [Float] = image.bitDepth == .uint16 ? [1, 257] : [1]
       let step = steps.first { step in image.slices.joined().allSatisfy { UInt8(exactly: $0 / step) != nil } }
-      // Floats of only 0 and 1 are black and white.
-      let isBinary = image.bitDepth == .unknown && image.dicomFrames.isEmpty && image.slices.joined().max() == 1
-      guard let step = isBinary && step != nil ? 1 / 255 : step else { return nil }
+      guard let step = areBinary && isFloat(image) && step != nil ? 1 / 255 : step else { return nil }
       image.slices = image.slices.map { $0.map { ($0 / step).rounded() } }
       // Gray DICOM frames have windows.
       image.bitDepth = image.channels == 1 && !image.dicomFrames.isEmpty ? .unknown : .uint8

@@ -120,9 +120,9 @@ package struct CustomDataset: Codable, Sendable, Equatable {
     guard dataset.digest == digest else {
       throw ImagesUnavailableError(
         """
-        the images have changed since the study began, in their files or in how heatsweep reads them (4.0 reads \
-        volumes and DICOM files differently); restore the files and the version of heatsweep, or start a new study \
-        (expected SHA-256 \(digest), found \(dataset.digest))
+        the images have changed since the study began, in their files or in how heatsweep reads them (see its \
+        changelog); restore the files and the version of heatsweep, or start a new study (expected SHA-256 \
+        \(digest), found \(dataset.digest))
         """)
     }
     guard dataset.fileDigest == fileDigest else {

@@ -56,8 +56,9 @@ package struct WeightsFile: Codable, Sendable, Hashable {
   }
 
   /// Reads a file, and checks that its weights fit a network.
-  package init(contentsOf url: URL, for network: Network) throws {
+  package init(contentsOf url: URL, for network: Network, output: String? = nil) throws {
     self.init(path: url.path)
+    self.output = isONNX ? output : nil
     let data = try unverifiedContents(at: URL(fileURLWithPath: path))
     digest = sha256(data)
     // The weights are parsed before the image hashes, since `weights(for:in:)` has better errors for unsupported

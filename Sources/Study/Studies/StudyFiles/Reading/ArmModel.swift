@@ -46,7 +46,7 @@ struct ArmModel {
 
     var weights = embeddedWeights
     if let field = fields["weights"], try field.weightsSpecifier() != "auto" {
-      weights = try field.weights(for: kind, network: network, directory: directory)
+      weights = try field.weights(for: kind, network: network, directory: directory, output: embeddedWeights?.output)
     } else if let field = fields["model"], case .pretrained = try ModelField(field) {
       weights = try field.weights(for: kind, network: network, directory: directory)
     }

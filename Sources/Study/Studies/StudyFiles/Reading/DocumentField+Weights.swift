@@ -15,7 +15,7 @@ extension DocumentField {
   ///   - network: the network of `model`; `nil` if it is not known yet.
   ///   - directory: the base of relative paths; `nil` to read no files.
   /// - Precondition: the field's value is not `auto`.
-  func weights(for model: ModelKind, network: Network?, directory: URL?) throws -> WeightsFile? {
+  func weights(for model: ModelKind, network: Network?, directory: URL?, output: String? = nil) throws -> WeightsFile? {
     let name = try weightsSpecifier()
     if name == "none" {
       guard let constant = network?.parameterDeclarations.first(where: { $0.role == .constant }) else { return nil }
@@ -29,7 +29,7 @@ extension DocumentField {
     let url = try weightsURL(name, relativeTo: directory)
     if let architecture = model.architecture { try checkWeights(at: url, belongTo: architecture) }
     do {
-      return try WeightsFile(contentsOf: url, for: network)
+      return try WeightsFile(contentsOf: url, for: network, output: output)
     } catch let problem as WeightsError {
       throw error("weights do not fit \(network.name): \(problem)")
     }
