@@ -31,7 +31,7 @@ import heatsweep_bench
         trial: trial, state: .done,
         result: TrialResult(
           divergence: nil, epochs: [], test: nil, imageDigest: "",
-          trainingSeconds: trial.arm.name == "cce" ? 2 : 4, evaluationSeconds: 1),
+          trainingSeconds: trial.armName == "cce" ? 2 : 4, evaluationSeconds: 1),
         failure: nil, worker: "a", attempts: 1)
     }
   }

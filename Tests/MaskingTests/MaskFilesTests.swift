@@ -126,7 +126,8 @@ import Testing
       #expect(regions.count == 12 && regions.allSatisfy { $0["bbox"] as? [Int] == [8, 0, 32, 16] })
 
       let mitigated = try Self.study(with: written, values: maskFiles.irrelevantValues, in: folder)
-      #expect(mitigated.experiments[0].arms.map(\.mitigation) == [nil, MitigationSettings(.backgroundExchange)])
+      #expect(
+        mitigated.experiments[0].arms.map(\.settings.mitigation) == [nil, MitigationSettings(.backgroundExchange)])
       let marked = try ImageSets(ImageSets.Source(of: mitigated.trials()[0]))
       #expect(marked.test.format.masksMarkIrrelevantRegion)
       for split in DatasetSplit.allCases {

@@ -81,9 +81,9 @@ struct BrokenArmStudy {
     for trial in study.trials(takingLearningRatesInTurn: rates) {
       var result = defect.isInDemo ? SyntheticStudy.result(inside: random.uniform()) : results[trial.number]
       // The first rate wins a search. The models of the other one say the opposite about their arms.
-      let isRejected = trial.arm.learningRate > 5e-3
+      let isRejected = trial.settings.learningRate > 5e-3
       if isRejected { result?.epochs[0].setValidationAccuracy(0.4) }
-      let isBroken = brokenArms.contains(trial.arm.name) != isRejected
+      let isBroken = brokenArms.contains(trial.armName) != isRejected
       result = result.map { adding(isBroken: isBroken, to: $0, foldCount: trial.experiment.source.foldCount ?? 1) }
       records.append(
         TrialRecord(trial: trial, state: .done, result: result, failure: nil, worker: "local", attempts: 1))

@@ -35,7 +35,7 @@ import TrialResults
     // Each image counts once, whatever its fold, and both classes have the same weight.
     let accuracies = ["arm0", "arm1"].map { arm in column.cells.map { $0.accuracies[arm] ?? .nan } }
     let (plain, adjusted) = (accuracies[0], accuracies[1])
-    let records = study.records.filter { $0.trial.arm.name == "arm0" }.compactMap(\.result?.test)
+    let records = study.records.filter { $0.trial.armName == "arm0" }.compactMap(\.result?.test)
     let outcomes = records.flatMap { zip($0.trueClasses, $0.predictedClasses).map { $0 == $1 } }
     let pooled: Double = (3 * (plain[0] + plain[3]) + plain[1] + plain[2]) / 8
     #expect(abs(pooled - Double(outcomes.count { $0 }) / Double(outcomes.count)) < 1e-9)
@@ -223,7 +223,7 @@ import TrialResults
     }
     var dataset = try #require(study.study.experiments[0].source.customDataset)
     let text = "experiments: [{name: e, data: {table: birds.csv, columns: {label: y}}}]"
-    let source = try StudyFile(text: "name: s\narms: [{name: a}]\n" + text, name: "s.yaml").unresolved.experiments[0]
+    let source = try StudyFile.parse(text: "name: s\narms: [{name: a}]\n" + text, name: "s.yaml").experiments[0]
       .source
     dataset.settings.source = try #require(source.customDataset).settings.source
     dataset.format.classes = ["0", "1"]

@@ -199,7 +199,7 @@ import TrialResults
 
   @Test func `heatmaps that pooling confines are not credited to a loss`() {
     var study = PatientStudy(.init())
-    study.study.experiments[0].arms[1].mitigations = [MitigationSettings(.camVariance)]
+    study.study.experiments[0].arms[1].settings.mitigations = [MitigationSettings(.camVariance)]
     study.study.comparisons = [PlannedComparison(metric: .hirescamInside, reference: "arm0", arm: "arm1")]
     #expect(study.report().warningKinds.contains(.heatmaps))
   }
@@ -207,7 +207,7 @@ import TrialResults
   @Test func `sweep over a weight shows the front of its configurations`() throws {
     let swaps = [[1, 0.5], [1, 0.625], [1, 0.875]]
     var study = PatientStudy(.init(skills: [4, 1, 2], foldCount: 5, hasMasks: false, swaps: swaps))
-    study.study.experiments[0].arms[2].mitigations[0].weight = 7
+    study.study.experiments[0].arms[2].settings.mitigations[0].weight = 7
     for (index, trial) in study.study.trials().enumerated() {
       study.records[index].trial = trial
     }

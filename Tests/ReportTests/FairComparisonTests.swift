@@ -86,7 +86,7 @@ import Testing
         return claims.reliesOnBackground && claims.choice?.arm == study.study.experiments[0].arms.last?.name
       case .learningRate:
         // Rates that a sampler has chosen close to each other differ too little.
-        let highest = study.records.filter(\.isIncluded).map(\.trial.arm.learningRate).max() ?? 0
+        let highest = study.records.filter(\.isIncluded).map(\.trial.settings.learningRate).max() ?? 0
         return claims.bestRate ?? 0 > highest / 5
       case .column, .nothing:
         return claims.followedCues == ["scanner"]

@@ -44,7 +44,7 @@ import TrialResults
       trials_per_arm: 4
       arms: [\(arms.joined(separator: ", "))]
       """
-    let study = try StudyFile(text: text, name: "s.yaml").unresolved
+    let study = try StudyFile.parse(text: text, name: "s.yaml")
     let result = SyntheticStudy.result(inside: 0.5)
     let records = study.trials().map {
       TrialRecord(trial: $0, state: .done, result: result, failure: nil, worker: "w", attempts: 1)

@@ -139,7 +139,7 @@ import Testing
 
   @Test func `cost of an improvement is a warning`() throws {
     var study = SyntheticStudy(trials: [12])
-    for index in study.records.indices where study.records[index].trial.arm.name == "heatmap" {
+    for index in study.records.indices where study.records[index].trial.armName == "heatmap" {
       study.records[index].result?.test?[total: .testAccuracy] = 0.9 - 0.001 * Double(index)
     }
     let report = study.report()
@@ -222,8 +222,8 @@ import Testing
 
   @Test func `confounded settings are limitations`() throws {
     var study = Self.study([0.3, 0.31, 0.32, 0.33], [0.4, 0.41, 0.42, 0.43])
-    study.study.experiments[0].arms[1].epochs = 2
-    study.study.experiments[0].arms[1].batchNorm = .frozen
+    study.study.experiments[0].arms[1].settings.epochs = 2
+    study.study.experiments[0].arms[1].settings.batchNorm = .frozen
     let text = try study.report().pageText()
     #expect(
       text.contains(
@@ -238,7 +238,8 @@ import Testing
     var study = SyntheticStudy.evidence(trials: 6)
     let formulas = ["mean(relu(map) * outside)", "ratio(sum(contrast^2 * outside), sum(contrast^2))"]
     for (index, formula) in formulas.enumerated() {
-      study.study.experiments[0].arms[index + 1].mitigation?.type = MitigationKind(formula: try Formula(formula))
+      study.study.experiments[0].arms[index + 1].settings.mitigation?.type = MitigationKind(
+        formula: try Formula(formula))
     }
     let text = try study.report().pageText()
     #expect(formulas.allSatisfy(text.contains))
@@ -261,23 +262,23 @@ import Testing
     }
     let others = ["Loshchilov, I.", "Szegedy, C.", "He, K.", "Li, L.", "Ross, A. S."]
     #expect(others.filter(text.contains) == [])
-    study.study.experiments[0].arms[1].optimizer = .adamw
-    study.study.experiments[0].arms[1].labelSmoothing = 0.1
-    study.study.experiments[0].arms[1].model = .named("resnet18")
-    study.study.experiments[0].arms[1].pruner = .asha
-    study.study.experiments[0].arms[1].mitigation?.type = MitigationKind(RightReasonsLoss.self)
+    study.study.experiments[0].arms[1].settings.optimizer = .adamw
+    study.study.experiments[0].arms[1].settings.labelSmoothing = 0.1
+    study.study.experiments[0].arms[1].settings.model = .named("resnet18")
+    study.study.experiments[0].arms[1].settings.pruner = .asha
+    study.study.experiments[0].arms[1].settings.mitigation?.type = MitigationKind(RightReasonsLoss.self)
     #expect(others.filter(try study.report().pageText().contains) == others)
   }
 
   @Test func `every mitigation is credited, and variants are marked`() throws {
     var study = SyntheticStudy.evidence(trials: 6)
     let arms = study.study.experiments[0].arms
-    let guided = try #require(arms.first { $0.mitigation != nil })
-    let missing = MitigationKind.allCases.filter { kind in !arms.contains { $0.mitigation?.type == kind } }
+    let guided = try #require(arms.first { $0.settings.mitigation != nil })
+    let missing = MitigationKind.allCases.filter { kind in !arms.contains { $0.settings.mitigation?.type == kind } }
     study.study.experiments[0].arms += missing.map { kind in
       var arm = guided
       arm.name = kind.rawValue
-      arm.mitigation?.type = kind
+      arm.settings.mitigation?.type = kind
       return arm
     }
     let text = try study.report().pageText()

@@ -80,7 +80,7 @@ import TrialResults
 
   @Test func `only the models of an arm at chance are marked for predict`() throws {
     let mixed = try study(.init(skills: [0, 4], seed: 3))
-    #expect(mixed.report().trialsAtChance == mixed.records.filter { $0.trial.arm.name == "baseline" }.map(\.trial.id))
+    #expect(mixed.report().trialsAtChance == mixed.records.filter { $0.trial.armName == "baseline" }.map(\.trial.id))
     #expect(try report(for: .incomplete).trialsAtChance.isEmpty)
   }
 

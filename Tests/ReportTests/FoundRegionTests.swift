@@ -25,7 +25,7 @@ import TrialResults
       var result = try #require(record.result?.test)
       result.logits = nil
       var examples = TrialExamples(of: result, on: images) { $0.map { _ in heatmap } }
-      if record.trial.arm.name == "arm1" {
+      if record.trial.armName == "arm1" {
         examples.append(TrialExamples(regionsIn: images) { $0.map { _ in region } })
       }
       let folder = models.appending(path: record.trial.id)

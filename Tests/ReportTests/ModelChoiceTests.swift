@@ -70,7 +70,7 @@ import TrialResults
   /// Returns a study whose second arm has the recommended mitigation.
   private func mitigated(_ shape: PatientStudy.Shape) -> PatientStudy {
     var study = PatientStudy(shape)
-    study.study.experiments[0].arms[1].mitigations = [MitigationSettings(.recommendedForFrozenNetworks)]
+    study.study.experiments[0].arms[1].settings.mitigations = [MitigationSettings(.recommendedForFrozenNetworks)]
     return study
   }
 
@@ -117,7 +117,7 @@ import TrialResults
         skills: [5, 1], foldCount: hasFolds ? 5 : nil, trials: hasOneModel && !hasFolds ? 1 : 5, hasMasks: hasMasks,
         swaps: [[1, resists ? 0 : 0.6875], [0.6875, 0.6875]], seed: UInt64(seed)))
     if hasWrongMasks { study.records[0].result?.test?.setRobustAccuracy(nil, obstacle: .missedShortcut) }
-    if isNamed { study.study.experiments[0].arms[1].mitigations[0].ignored = Ignored(["framing"]) }
+    if isNamed { study.study.experiments[0].arms[1].settings.mitigations[0].ignored = Ignored(["framing"]) }
     let report = study.report()
     let isUsed = report.choice?.arm == "arm1"
     if isNamed || !resists || hasWrongMasks { #expect(isUsed == isNamed) }
@@ -128,10 +128,10 @@ import TrialResults
   @Test(arguments: [true, false])
   func `edit that an arm was trained on gives no verdict, but the arm must not fail it`(passes: Bool) {
     var study = PatientStudy(.init(skills: [2, 2], hasMasks: false))
-    study.study.experiments[0].arms[1].mitigations = [MitigationSettings(.logitPairing)]
-    study.study.experiments[0].arms[1].mitigations[0].ignored = Ignored(["framing"])
+    study.study.experiments[0].arms[1].settings.mitigations = [MitigationSettings(.logitPairing)]
+    study.study.experiments[0].arms[1].settings.mitigations[0].ignored = Ignored(["framing"])
     for (index, record) in study.records.enumerated() {
-      let isRobust = (record.trial.arm.name == "arm1") == passes
+      let isRobust = (record.trial.armName == "arm1") == passes
       let areCorrect = (0..<60).map { isRobust || $0 % 4 < 2 }
       study.records[index].result?.test?.set(.framingAccuracy, areCorrect: areCorrect, of: Array(0..<60))
     }
@@ -142,7 +142,7 @@ import TrialResults
 
   @Test func `retired arm is not used, and the finding speaks of the one that is`() {
     var study = PatientStudy(.init(skills: [2, 2, 5], hasMasks: false))
-    for arm in 1...2 { study.study.experiments[0].arms[arm].mitigations[0].ignored = Ignored(["\(arm)"]) }
+    for arm in 1...2 { study.study.experiments[0].arms[arm].settings.mitigations[0].ignored = Ignored(["\(arm)"]) }
     for (retired, used) in [([], "arm2"), (["arm2"], "arm1"), (["arm1", "arm2"], "arm0")] {
       study.study.experiments[0].retiredArms = retired
       let report = study.report()

@@ -76,7 +76,7 @@ struct NullStudy {
       let network = design.isSearch ? trial.winnerRound ?? trial.round : 0
       if trial.replicate == 0 { seen = [:] }
       let hasEffect =
-        design.testsReliance || (trial.arm.name == "arm1" && trial.experiment.name == "scans0")
+        design.testsReliance || (trial.armName == "arm1" && trial.experiment.name == "scans0")
       seen[network] =
         seen[network]
         ?? seenByAnotherNetwork(imagesByLabel[trial.experiment.name] ?? [], effect: hasEffect ? effect : 0)
@@ -257,10 +257,10 @@ struct NullStudy {
     }
     let arms = (0..<design.armCount).map { number in
       var arm = Arm(name: "arm\(number)", learningRate: 0.01, epochs: 1, batchSize: 8)
-      if design.training == .linearProbe || design.training == .search { arm.optimizer = .lbfgs }
+      if design.training == .linearProbe || design.training == .search { arm.settings.optimizer = .lbfgs }
       if number == 1, let ignored {
-        arm.mitigations = [MitigationSettings(.logitPairing)]
-        arm.mitigations[0].ignored = ignored
+        arm.settings.mitigations = [MitigationSettings(.logitPairing)]
+        arm.settings.mitigations[0].ignored = ignored
       }
       return arm
     }
@@ -276,7 +276,7 @@ struct NullStudy {
     let (training, validation, test) = split(images, fold: trial.fold ?? 0)
     let model = SoftmaxRegression(
       features: training.map(\.features), classes: training.map(\.classIndex), classCount: design.classCount,
-      seed: trial.arm.isDeterministic ? nil : random.next())
+      seed: trial.settings.isDeterministic ? nil : random.next())
     let rule = DecisionRule(
       logits: validation.map { model.logits(of: $0.features) }, classes: validation.map(\.classIndex))
 

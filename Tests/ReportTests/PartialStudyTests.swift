@@ -79,7 +79,7 @@ import TrialResults
 
   @Test func `arm without an included model`() throws {
     var study = SyntheticStudy(trials: [6])
-    for index in study.records.indices where study.records[index].trial.arm.name == "heatmap" {
+    for index in study.records.indices where study.records[index].trial.armName == "heatmap" {
       study.records[index].state = .diverged
       study.records[index].result?.test = nil
     }
@@ -124,7 +124,7 @@ import TrialResults
     study.study.comparisons = [PlannedComparison(metric: .hirescamInside, reference: "cce", arm: "heatmap")]
     for index in study.records.indices {
       study.records[index].result?.test?[total: Metric(.hirescam, .inside)] = index == 0 ? .nan : 0.5
-      study.records[index].trial.arm.learningRate = 1e-3
+      study.records[index].trial.settings.learningRate = 1e-3
       study.records[index].result?.test?.setRobustAccuracy(nil)
       study.records[index].result?.epochs = [
         EpochResult(trainingLoss: .nan, trainingAccuracy: 1, validationLoss: .infinity, validationAccuracy: 1)
@@ -158,7 +158,7 @@ import TrialResults
     var study = SyntheticStudy(trials: [4])
     #expect(study.report().warnings == [])
     for index in study.records.indices {
-      let isMitigated = study.records[index].trial.arm.name == "heatmap"
+      let isMitigated = study.records[index].trial.armName == "heatmap"
       study.records[index].result?.epochs[4].setValidationAccuracy(isMitigated ? 0.93 : 0.96)
     }
     let report = try report(study)
@@ -206,7 +206,7 @@ import TrialResults
     let warning = "cells, too few to localize attributions"
     #expect(try !study.report().html().contains(warning))
     for index in study.study.experiments.indices {
-      study.study.experiments[index].arms[0].targetLayers = ["pool5"]
+      study.study.experiments[index].arms[0].settings.targetLayers = ["pool5"]
     }
     #expect(try study.report().html().contains("heatmaps have only 3 x 4 \(warning)"))
   }

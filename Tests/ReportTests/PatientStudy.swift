@@ -81,9 +81,9 @@ struct PatientStudy {
     let arms = shape.skills.indices.map { number in
       var arm = SyntheticStudy.arm("arm\(number)", guided: number > 0 && !shape.isLinearProbe)
       // A single arm with random rates would be a search, whose columns are those of its best model.
-      if !shape.markEffects.isEmpty { arm.searchSpace = SearchSpace() }
+      if !shape.markEffects.isEmpty { arm.search.space = SearchSpace() }
       if shape.hasAdjustedArm, number == shape.skills.count - 1 {
-        arm.mitigations = [MitigationSettings(.groupAdjustment)]
+        arm.settings.mitigations = [MitigationSettings(.groupAdjustment)]
       }
       return arm
     }
@@ -96,8 +96,8 @@ struct PatientStudy {
     addRecords(folds)
     // As in a stored study, equal probes have all of their trials.
     for index in records.indices where shape.isLinearProbe {
-      records[index].trial.arm.optimizer = .lbfgs
-      study.experiments[0].arms[index / shape.trials].optimizer = .lbfgs
+      records[index].trial.settings.optimizer = .lbfgs
+      study.experiments[0].arms[index / shape.trials].settings.optimizer = .lbfgs
     }
     for (index, skills) in shape.externalSkills.enumerated() {
       addExternalTest("hospital\(index)", skills)
@@ -135,7 +135,7 @@ struct PatientStudy {
   mutating func replaceArms(by fields: String) throws {
     let experiment = "{name: e, scenario: size, images: {training: 8, validation: 4, test: 4}}"
     let file = try StudyFile(text: "{name: s, \(fields), experiments: [\(experiment)]}", name: "s.yaml")
-    let arms = file.unresolved.experiments[0].arms
+    let arms = try file.resolved(with: DatasetStore()).experiments[0].arms
     study.experiments[0].arms = arms
     for index in records.indices {
       records[index].trial.arm = arms[index / shape.trials]

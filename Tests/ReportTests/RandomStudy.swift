@@ -161,7 +161,7 @@ struct RandomStudy {
       return Self.rates.map { rate in
         var arm = arm("learning_rate_\(rate)", rate)
         let sweep = #"{"baseName": "", "values": [{"setting": "learning_rate", "text": "\#(rate)"}]}"#
-        arm.sweep = try? JSONDecoder().decode(GridPoint.self, from: Data(sweep.utf8))
+        arm.search.gridPoint = try? JSONDecoder().decode(GridPoint.self, from: Data(sweep.utf8))
         return arm
       }
     case .choice: return [arm("search", Self.rates[0])]
@@ -180,12 +180,12 @@ struct RandomStudy {
     for number in records.indices {
       let trial = try assigned(planned[number])
       records[number].trial = trial
-      let isFragile = hasFragileRate && trial.arm.learningRate == Self.rates[2] && trial.fold == 0
+      let isFragile = hasFragileRate && trial.settings.learningRate == Self.rates[2] && trial.fold == 0
       if random.uniform() < (isFragile ? 0.8 : lossRate) {
         records[number].state = isFragile ? .failed : random.element(of: [.failed, .diverged, .cancelled])
       } else {
         var result = result(of: trial)
-        result.sampledValues = trial.arm.isAdaptive ? trial.sampledValues : nil
+        result.sampledValues = trial.search.isAdaptive ? trial.sampledValues : nil
         records[number] = TrialRecord(
           trial: trial, state: .done, result: result, failure: nil, worker: "local", attempts: 1)
       }
@@ -206,7 +206,7 @@ struct RandomStudy {
     // The first site is the hardest.
     let ofFold = 0.4 * (hasSites ? Double(trial.fold ?? 0) / Double((foldCount ?? 2) - 1) : 0.5)
     // From 0 for the lowest rate to 1 for the highest.
-    let position = log(trial.arm.learningRate / Self.rates[0]) / log(Self.rates[2] / Self.rates[0])
+    let position = log(trial.settings.learningRate / Self.rates[0]) / log(Self.rates[2] / Self.rates[0])
     let gain =
       switch effect {
       case .arm: position == 1 ? 4.0 : 0
@@ -245,7 +245,7 @@ struct RandomStudy {
     var images = RandomGenerator(seed: RandomGenerator.derive(study.seed, "swap", "\(trial.fold ?? 0)"))
     var model = RandomGenerator(seed: RandomGenerator.derive(study.seed, "swap", trial.id))
     let objects = Array(0..<75 / (foldCount ?? 1))
-    let reliance = effect == .background && trial.arm.learningRate < Self.rates[2] ? 2.0 : 0
+    let reliance = effect == .background && trial.settings.learningRate < Self.rates[2] ? 2.0 : 0
     for (quantity, margin) in [(Metric.Quantity.swapControlAccuracy, 0.7), (.swapAccuracy, 0.7 - reliance)] {
       let areCorrect = objects.map { _ in margin + images.normal() + 0.2 * model.normal() > 0 }
       test.set(quantity, areCorrect: areCorrect, of: objects)

@@ -26,7 +26,7 @@ import TrialResults
     for index in study.records.indices {
       let trial = study.records[index].trial
       let accuracy: Double = trial.replicate < 15 ? 0.06 : 0.66
-      study.records[index].result?.test?.setRobustAccuracy(trial.arm.name == "mitigated" ? accuracy : 0)
+      study.records[index].result?.test?.setRobustAccuracy(trial.armName == "mitigated" ? accuracy : 0)
     }
     return study
   }
@@ -60,7 +60,7 @@ import TrialResults
 
   @Test func `repeated fold counts once in every mean`() throws {
     let study = PatientStudy(.init(foldCount: 3, trials: 4, patientCount: 60))
-    let values = study.records.filter { $0.trial.arm.name == "arm0" }.compactMap {
+    let values = study.records.filter { $0.trial.armName == "arm0" }.compactMap {
       OutcomeTable([$0]).value(of: Metric(.auroc), for: $0)
     }
     try #require(values.count == 4)

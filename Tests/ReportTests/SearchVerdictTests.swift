@@ -20,7 +20,7 @@ struct SearchVerdictTests {
       trials_per_arm: 4
       \(fields)
       """
-    let study = try StudyFile(text: text, name: "s.yaml").unresolved
+    let study = try StudyFile.parse(text: text, name: "s.yaml")
     let records = study.trials().map { trial in
       let (validation, accuracy) = accuracies[trial.number]
       let epoch = EpochResult(
@@ -69,7 +69,7 @@ struct SearchVerdictTests {
     var study = PatientStudy(.init(skills: skills, foldCount: foldCount, hasMasks: false))
     try study.replaceArms(by: "arms: [{name: a}, {name: b, batch_size: [2, 4, 8]}]")
     for index in study.records.indices {
-      let isBest = study.records[index].trial.arm.name == "b-batch_size_2"
+      let isBest = study.records[index].trial.armName == "b-batch_size_2"
       study.records[index].result?.epochs[0].setValidationAccuracy(isBest ? 0.6 : 0.55)
     }
     return study

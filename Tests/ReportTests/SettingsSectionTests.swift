@@ -21,14 +21,14 @@ struct SettingsSectionTests {
   /// Validation accuracy is higher with the batch size 16 and with SGD. Test accuracy ranks the batch sizes the other
   /// way round.
   private func report(cancelling id: String? = nil) throws -> StudyReport {
-    let study = try StudyFile(text: Self.text, name: "s.yaml").unresolved
+    let study = try StudyFile.parse(text: Self.text, name: "s.yaml")
     let records = study.trials().map { trial in
       guard trial.id != id else {
         return TrialRecord(trial: trial, state: .cancelled, result: nil, failure: "too slow", worker: nil, attempts: 1)
       }
-      let validation = (trial.arm.batchSize == 16 ? 0.7 : 0.5) + (trial.arm.optimizer == .sgd ? 0.1 : 0)
+      let validation = (trial.settings.batchSize == 16 ? 0.7 : 0.5) + (trial.settings.optimizer == .sgd ? 0.1 : 0)
       let epoch = EpochResult(trainingLoss: 1, trainingAccuracy: 1, validationLoss: 1, validationAccuracy: validation)
-      let test = TestResult(accuracy: trial.arm.batchSize == 16 ? 0.625 : 0.875)
+      let test = TestResult(accuracy: trial.settings.batchSize == 16 ? 0.625 : 0.875)
       let result = TrialResult(epochs: [epoch], test: test)
       return TrialRecord(trial: trial, state: .done, result: result, failure: nil, worker: "w", attempts: 1)
     }

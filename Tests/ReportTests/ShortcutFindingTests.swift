@@ -31,13 +31,13 @@ import TrialResults
       trialsPerArm: trials, minValidationAccuracy: 0,
       arms: arms.enumerated().map { index, arm in
         var result = SyntheticStudy.arm(arm.name, guided: index > 0)
-        if index > 0 { result.mitigation?.type = losses[(index - 1) % losses.count] }
+        if index > 0 { result.settings.mitigation?.type = losses[(index - 1) % losses.count] }
         return result
       })
     var study = SyntheticStudy(experiments: [])
     study.study = Study(name: "photos", seed: 1, experiments: [experiment])
     for trial in study.study.trials() {
-      let models = arms.first { $0.name == trial.arm.name }?.models ?? Models()
+      let models = arms.first { $0.name == trial.armName }?.models ?? Models()
       var result = SyntheticStudy.result(inside: 0.5 + 0.001 * Double(trial.replicate % 3))
       let noise = 0.0002 * Double(trial.replicate)
       result.test?[total: .testAccuracy] = models.test + noise
@@ -123,7 +123,7 @@ import TrialResults
     for robust in [0.62, 0.3] {
       var study = Self.study(try Self.stamps(), [("plain", Models(test: 0.6, robust: robust))])
       // With a range of learning rates, a single arm would be a search.
-      study.study.experiments[0].arms[0].searchSpace = SearchSpace()
+      study.study.experiments[0].arms[0].search.space = SearchSpace()
       #expect(study.report().shortcuts.isEmpty == (robust > 0.6))
     }
   }
@@ -163,7 +163,7 @@ import TrialResults
   func `upper bound gives a verdict only against its arm`(arm: String, bound: Double, verdict: Verdict) throws {
     var study = Self.study(try Self.stamps(), ["plain", "mitigated"].map { ($0, Models()) })
     for (index, record) in study.records.enumerated() {
-      let isBound = record.trial.arm.name == arm
+      let isBound = record.trial.armName == arm
       study.records[index].result?.test?.setRobustAccuracy(
         isBound ? bound : 0.5, obstacle: isBound ? .uncheckedObjects : nil)
     }
@@ -270,7 +270,7 @@ import TrialResults
       images: {training: 32, validation: 8, test: 8}
       experiments: [{name: e, scenario: corner, arms: [{name: a}, {name: b, optimizer: sgd}]}]
       """
-    let study = try StudyFile(text: text, name: "s.yaml").unresolved
+    let study = try StudyFile.parse(text: text, name: "s.yaml")
     let records = study.trials().map { trial in
       var result = SyntheticStudy.result(inside: 0.5)
       result.test?.setRobustAccuracy(nil)

@@ -106,8 +106,8 @@ import TrialResults
       epoch.trainingLoss = loss
       return epoch
     }
-    study.records[0].trial.arm.batchSize = 1
-    study.records[0].trial.arm.learningRate = 0.01
+    study.records[0].trial.settings.batchSize = 1
+    study.records[0].trial.settings.learningRate = 0.01
     edit(&study.records[0].trial.arm)
     return study
   }
@@ -121,23 +121,26 @@ import TrialResults
     var study = try guessingStudy(losses: losses)
     #expect(study.report().nextStep == expected)
 
-    study.study.experiments[0].arms[0].trainableLayers = .head
+    study.study.experiments[0].arms[0].settings.trainableLayers = .head
     #expect(study.report().warningKinds == [.setup])
   }
 
   @Test func `flat loss is blamed on the settings that explain it, and not on the learning rate`() throws {
     let edits: [(SuspectSetting, (inout Arm) -> Void)] = [
-      (.fewSteps, { $0.batchSize = 50 }), (.weightDecay, { $0.weightDecay = 1 }),
-      (.augmentation, { $0.augmentation.noise = 1 }), (.labelSmoothing, { $0.labelSmoothing = 0.9 }),
-      (.frozenRandomWeights, { $0.trainableLayers = .head }),
-      (.mitigationWeight(mitigation: "energy"), { $0.mitigations = SyntheticStudy.arm("", guided: true).mitigations }),
+      (.fewSteps, { $0.settings.batchSize = 50 }), (.weightDecay, { $0.settings.weightDecay = 1 }),
+      (.augmentation, { $0.settings.augmentation.noise = 1 }), (.labelSmoothing, { $0.settings.labelSmoothing = 0.9 }),
+      (.frozenRandomWeights, { $0.settings.trainableLayers = .head }),
+      (
+        .mitigationWeight(mitigation: "energy"),
+        { $0.settings.mitigations = SyntheticStudy.arm("", guided: true).settings.mitigations }
+      ),
     ]
     for (suspect, edit) in edits {
       #expect(try guessingStudy(losses: [0.69, 0.69], edit).report().nextStep == .changeSettings([suspect]))
     }
     let slow = try guessingStudy(losses: [0.69, 0.69]) { arm in
-      arm.augmentation.noise = 1
-      arm.learningRate = 1e-6
+      arm.settings.augmentation.noise = 1
+      arm.settings.learningRate = 1e-6
     }
     #expect(slow.report().nextStep == .changeSettings([.augmentation, .ineffectiveLearningRate]))
   }

@@ -14,7 +14,7 @@ import TrialResults
     var study = PatientStudy(.init(skills: [3, 3], hasMasks: false, swaps: [[0.95, 0.1], [0.9, 0.9]]))
     let measured = study.report()
     #expect(try measured.html().contains("outcome better") && measured.finding.contains("Use “arm1”"))
-    for index in 5..<10 { study.records[index].trial.arm.mitigation?.centerBox = .standard }
+    for index in 5..<10 { study.records[index].trial.settings.mitigation?.centerBox = .standard }
     let report = study.report()
     let html = try report.html()
     #expect(html.contains("not applicable") && !html.contains("outcome better"))
@@ -70,8 +70,8 @@ import TrialResults
       .synthetic(.size, shortcutStrength: nil), [("a", .init()), ("b", .init())], trials: 1)
     #expect(study.report().nextStep == .trainMoreModels(field: "trials_per_arm", count: 10))
     for index in study.records.indices {
-      study.records[index].trial.arm.optimizer = .lbfgs
-      study.records[index].trial.arm.mitigations = []
+      study.records[index].trial.settings.optimizer = .lbfgs
+      study.records[index].trial.settings.mitigations = []
     }
     #expect(study.report().nextStep == .useOwnImages)
   }

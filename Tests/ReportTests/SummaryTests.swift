@@ -81,7 +81,7 @@ import Testing
   @Test func `excluded models and undefined values are not compared`() throws {
     var study = SyntheticStudy(trials: [6])
     let included = study.records.indices.filter {
-      study.records[$0].isIncluded && study.records[$0].trial.arm.name == "cce"
+      study.records[$0].isIncluded && study.records[$0].trial.armName == "cce"
     }
     study.records[included[0]].result?.test?[total: Metric(.hirescam, .inside)] = nil
     study.records[included[1]].result?.epochs[4].setValidationAccuracy(0.5)

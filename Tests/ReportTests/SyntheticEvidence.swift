@@ -75,7 +75,7 @@ extension SyntheticStudy {
     experiment.arms = experiment.arms.filter { ["paper", "energy"].contains($0.name) }
     for index in experiment.arms.indices {
       let weights = SearchDimension("mitigation.weight", .float(low: 0.01, high: 10))
-      experiment.arms[index].searchSpace = SearchSpace(experiment.arms[index].searchSpace.dimensions + [weights])
+      experiment.arms[index].search.space = SearchSpace(experiment.arms[index].search.space.dimensions + [weights])
     }
     return experiment
   }

@@ -93,16 +93,16 @@ struct SyntheticStudy {
     _ = rates.uniform()
     let rate = 3e-4 * (1 + 4 * rates.uniform() * rates.uniform())
     var own = arm
-    own.learningRate = rate
+    own.settings.learningRate = rate
     // Searched weights span four orders of magnitude.
-    if own.searchSpace.contains("mitigation.weight") {
-      own.mitigation?.weight = 0.01 * (1 + Double(index * 37 % 100) * Double(index))
+    if own.search.space.contains("mitigation.weight") {
+      own.settings.mitigation?.weight = 0.01 * (1 + Double(index * 37 % 100) * Double(index))
     }
     var trial = Trial(
       number: number, id: "\(experiment.name)-\(arm.name)-\(suffix)", replicate: index,
       seed: 1_000_003 &* UInt64(index + 1), imageSeed: 99, experiment: only, arm: own)
-    for name in own.searchSpace.dimensions.map(\.name) {
-      trial.sampledValues[name] = SettingColumn(field: name)?.valueInArm(trial.arm)
+    for name in own.search.space.dimensions.map(\.name) {
+      trial.sampledValues[name] = SettingColumn(field: name)?.value(in: trial)
     }
     switch arm.name == "dice" && index % 2 == 0 ? 17 : number % 37 {
     case 17: records.append(diverged(trial))
@@ -145,7 +145,7 @@ struct SyntheticStudy {
     let final = isWeak ? 0.9 + 0.03 * random.uniform() : 0.975 + 0.025 * random.uniform()
     let epochs = (1...5).map { epoch in
       let accuracy = final * (1 - 0.6 / Double(epoch * epoch)) + (epoch == 5 ? final * 0.6 / 25 : 0)
-      let norms = trial.arm.mitigation.map { term in
+      let norms = trial.settings.mitigation.map { term in
         GradientNorms(
           classification: 1 / Double(epoch),
           heatmap: term.weight * (0.4 + 0.3 * random.uniform()) / Double(epoch).squareRoot())
@@ -179,7 +179,7 @@ struct SyntheticStudy {
 
     init(_ trial: Trial) {
       isMarker = trial.experiment.source.syntheticDataset == .tag
-      let term = trial.arm.mitigation
+      let term = trial.settings.mitigation
       isGuided = term.map { $0.mask == .inside } ?? false
       method = isGuided ? term?.method : nil
     }
@@ -246,7 +246,7 @@ struct SyntheticStudy {
           ExampleMap(
             experiment: experiment.name, arm: arm.name, trialID: "\(experiment.name)-\(arm.name)-03",
             className: image.className, format: image.format, pixels: image.pixels, mask: image.mask,
-            map: SyntheticMap.pixels(isGuided: arm.mitigation != nil)))
+            map: SyntheticMap.pixels(isGuided: arm.settings.mitigation != nil)))
       }
     }
     for arm in experiment.arms {

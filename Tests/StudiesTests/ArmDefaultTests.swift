@@ -52,14 +52,14 @@ import TrialTestKit
   func `loss that needs another initialization asks for it`(weight: Int, settings: String, isWarned: Bool) throws {
     let study = try study("{name: loss, mitigation: {type: contrastive, weight: \(weight)}}", settings: settings)
     let arms = study.experiments[0].arms
-    #expect(arms[0].lastLayerInit == arms[1].lastLayerInit)
+    #expect(arms[0].settings.lastLayerInit == arms[1].settings.lastLayerInit)
     #expect(study.settingWarnings.contains { $0.contains("`last_layer_init: uniform` for all arms") } == isWarned)
   }
 
   @Test func `arm that learns from fewer images than another is warned of`() throws {
     var study = try study("{name: sgd, optimizer: sgd}", settings: Self.frozen)
     #expect(study.settingWarnings.isEmpty)
-    study.experiments[0].arms[0].refit = true
+    study.experiments[0].arms[0].settings.refit = true
     #expect(study.settingWarnings.contains { $0.hasPrefix("arm sgd: ") && $0.contains("`refit: false` for all arms") })
   }
 

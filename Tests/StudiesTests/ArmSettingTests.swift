@@ -31,12 +31,10 @@ import Testing
   }
 
   /// A property without a setting would not be a part of the identity, so that an edited study would keep old results.
-  @Test func `each property of an arm is a setting, except those that describe its origin`() throws {
-    let properties = Mirror(reflecting: try Self.trials("")[0].arm).children.compactMap(\.label)
-    let settings = Set(properties).subtracting([
-      "name", "sweep", "searchSpace", "otherAlternatives", "earlierStages", "recommendation",
-    ])
-    #expect(Set(ArmSetting.all.map { $0.property as PartialKeyPath<Arm> }).count == settings.count)
+  @Test func `each property is a setting, except the recommendation`() throws {
+    let properties = Mirror(reflecting: try Self.trials("")[0].settings).children.compactMap(\.label)
+    let settings = Set(properties).subtracting(["recommendation"])
+    #expect(Set(ArmSetting.all.compactMap { $0.property as PartialKeyPath<TrainingSettings>? }).count == settings.count)
   }
 
   /// `start_from` changes trials only through their other settings; see `StartFromTests`.
@@ -48,12 +46,12 @@ import Testing
       // A study file can only set it for a cross-validation.
       before = try Self.trials("")[0]
       after = before
-      after.arm.refit = true
+      after.settings.refit = true
     } else if name == "sampler" {
       // Another sampler gives other values, which are not the point here.
       before = try Self.trials("ema_decay: {low: 0.5, high: 0.9}")[0]
       after = before
-      after.arm.sampler = .bayesian
+      after.search.sampler = .bayesian
     } else {
       let example = try #require(Self.examples[name])
       before = try Self.trials(example.context)[0]

@@ -17,7 +17,7 @@ struct ChoiceTests {
       arms: \(arms)
       trials_per_arm: 16
       """
-    return try StudyFile(text: text, name: "s.yaml").unresolved
+    return try StudyFile.parse(text: text, name: "s.yaml")
   }
 
   private static let head = """
@@ -33,7 +33,7 @@ struct ChoiceTests {
       mitigation: {choice: [\(choices)]}
       experiments: [{name: e, data: {folder: photos}, arms: [{name: a}]}]
       """
-    #expect(try !StudyFile(text: text, name: "s.yaml").unresolved.experiments[0].arms[0].isAlwaysRecommended)
+    #expect(try !StudyFile.parse(text: text, name: "s.yaml").experiments[0].arms[0].isAlwaysRecommended)
   }
 
   /// Returns a study that was stored as JSON, in which a text is replaced.
@@ -98,7 +98,7 @@ struct ChoiceTests {
     for trial in search.trials() {
       let isInactive = trial.value(of: choice) == choice.distribution.choices[0]
       #expect((trial.sampledValues[setting] == nil) == isInactive && trial.rejectionReason == nil)
-      if !isInactive { #expect(SettingColumn(field: setting)?.valueInArm(trial.arm) == trial.sampledValues[setting]) }
+      if !isInactive { #expect(SettingColumn(field: setting)?.value(in: trial) == trial.sampledValues[setting]) }
     }
   }
 
@@ -107,14 +107,14 @@ struct ChoiceTests {
     let search = try study("mitigation: {choice: [\(choices)]}")
     let names: [SettingValue] = [.text("{type: energy}"), .text("{type: dice}")]
     #expect(search.experiments[0].sweptSettings.map(\.distribution) == [.categorical(names), .float(low: 1, high: 20)])
-    for mitigation in search.trials().flatMap(\.arm.mitigations) {
+    for mitigation in search.trials().flatMap(\.settings.mitigations) {
       #expect((mitigation.type == .energy ? 1.0...2 : 10.0...20).contains(mitigation.weight))
     }
   }
 
   @Test func `each mitigation of a list has its own weight`() throws {
     let list = "[{type: energy, weight: {low: 1, high: 2}}, {type: l1, weight: {choice: [10, 20]}}]"
-    let weights = try study("mitigation: \(list)").trials().map { $0.arm.mitigations.map(\.weight) }
+    let weights = try study("mitigation: \(list)").trials().map { $0.settings.mitigations.map(\.weight) }
     #expect(Set(weights.map { $0[0] }).count == 16 && weights.allSatisfy { $0[0] <= 2 })
     #expect(Set(weights.map { $0[1] }) == [10, 20])
   }
@@ -122,7 +122,7 @@ struct ChoiceTests {
   @Test func `lists make arms, each of which samples the same choices`() throws {
     let search = try study("epochs: [1, 2]\noptimizer: {choice: [adamw, sgd]}")
     let experiment = search.experiments[0]
-    let optimizers = search.trials().map(\.arm.optimizer)
+    let optimizers = search.trials().map(\.settings.optimizer)
     #expect(experiment.arms.map(\.name) == ["a-epochs_1", "a-epochs_2"])
     #expect(
       optimizers.prefix(16) == optimizers.suffix(16) && experiment.arms[0].isMatched(with: experiment.arms[1]))
@@ -176,7 +176,7 @@ struct ChoiceTests {
       arms: [{name: a, model: {choice: [\(names.joined(separator: ", "))]}}]
       experiments: [{name: e, data: {folder: photos}}]
       """
-    let arms = try StudyFile(text: text, name: "s.yaml").unresolved.experiments[0].alternatives
+    let arms = try StudyFile.parse(text: text, name: "s.yaml").experiments[0].alternatives
     #expect(arms.map(\.model.name) == ["resnet18", "resnet50", "dinov2_small"] && arms.map(\.weights?.path) == names)
   }
 }

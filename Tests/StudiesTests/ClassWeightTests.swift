@@ -12,8 +12,8 @@ import TrialTestKit
       .replacing("- name: b", with: "- name: b\n        class_weights: none")
       .replacing("scenario: tag", with: "scenario: tag\n    class_weights: [1, 2, 0.5, 4]")
     let study = try StudyFile.parse(text: text, name: "study.yaml")
-    #expect(study.experiments[0].arms.map(\.classWeights) == [.balanced, .equal])
-    #expect(study.experiments[1].arms.map(\.classWeights) == [.values([1, 2, 0.5, 4])])
+    #expect(study.experiments[0].arms.map(\.settings.classWeights) == [.balanced, .equal])
+    #expect(study.experiments[1].arms.map(\.settings.classWeights) == [.values([1, 2, 0.5, 4])])
   }
 
   @Test func `classes are weighted by name, and others get 1`() throws {
@@ -23,7 +23,7 @@ import TrialTestKit
 
     let classes = try StudyFile.parse(text: text("none"), name: "study.yaml").experiments[0].source.format.classes
     let study = try StudyFile.parse(text: text("{\(classes[2]): 5, \(classes[0]): 20}"), name: "study.yaml")
-    #expect(study.experiments[0].arms[0].classWeights == .values([20, 1, 5, 1]))
+    #expect(study.experiments[0].arms[0].settings.classWeights == .values([20, 1, 5, 1]))
     #expect(StudySamples.failure(text("{unicorn: 2}"))?.contains("known are \(classes[0]), ") == true)
   }
 
@@ -42,7 +42,7 @@ import TrialTestKit
         experiments: [{name: e, data: {table: t.csv, labels: all}}]}
       """
     let study = try StudyFile.parse(text: text, name: "s.yaml", directory: directory.url)
-    #expect(study.experiments.map(\.arms[0].classWeights) == [.values([1, 2]), .values([1, 6])])
+    #expect(study.experiments.map(\.arms[0].settings.classWeights) == [.values([1, 2]), .values([1, 6])])
   }
 
   /// The weights of scikit-learn's `compute_class_weight("balanced")`.
@@ -55,7 +55,7 @@ import TrialTestKit
   @Test func `class weights affect training unless the classes are balanced`() throws {
     let weights = try [ClassWeights.equal, .balanced, .values([1, 1, 1, 5])].map { classWeights in
       var arm = TrainingSamples.arm(epochs: 1)
-      arm.classWeights = classWeights
+      arm.settings.classWeights = classWeights
       let directory = try TrialDirectory()
       let result = try directory.train(TrainingSamples.trial(arm))
       #expect(result.divergence == nil)

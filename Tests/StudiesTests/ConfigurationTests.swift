@@ -65,7 +65,7 @@ import TrialTestKit
     let study = try folder.study("trials_per_arm: 9\n\(setting)")
     let trials = study.trials()
     #expect(trials.count == count && study.foldNotes.first?.hasPrefix("\(count) trials per arm instead of 9") == true)
-    let bySettings = Dictionary(grouping: trials) { [$0.arm.learningRate, $0.arm.averageDecay] }
+    let bySettings = Dictionary(grouping: trials) { [$0.settings.learningRate, $0.settings.averageDecay] }
     #expect(bySettings.count > 1)
     for members in bySettings.values {
       #expect(members.map(\.fold) == members.indices.map { $0 % 4 } && members.count.isMultiple(of: 4))
@@ -78,7 +78,7 @@ import TrialTestKit
     let settings = "learning_rate: {low: 1e-3, high: 2e-3}"
     let board = try leaderboard(settings, arms: "{name: a}, {name: b, optimizer: sgd}", of: [0.5, 0.5, 0.5, 1.0])
     let best = try #require(board.ranking.configurations.first)
-    #expect(Set(best.members.map(\.trial.arm.learningRate)).count == 4 && best.value == 0.625)
+    #expect(Set(best.members.map(\.trial.settings.learningRate)).count == 4 && best.value == 0.625)
     #expect(board.name(of: best) == "a" && board.values(of: best).isEmpty)
   }
 
@@ -98,7 +98,7 @@ import TrialTestKit
   func `cancelled fold counts neither for nor against`(accuracy: Double, winner: Double) throws {
     let own = Outcome.accuracy(accuracy)
     let board = try leaderboard(of: [own, own, own, .state(.cancelled), 0.75, 0.75, 0.75, 0.125])
-    #expect(board.ranking.configurations.first?.members[0].trial.arm.learningRate == winner)
+    #expect(board.ranking.configurations.first?.members[0].trial.settings.learningRate == winner)
   }
 
   @Test(arguments: [TrialRecord.State.pending, .cancelled])
@@ -113,13 +113,13 @@ import TrialTestKit
     let sweep = try SimulatedSweep(study)
     let records = try sweep.trials.indices.map { number in
       try sweep.run(number) { trial, _ in
-        let distance = log10(trial.arm.learningRate) + 3
+        let distance = log10(trial.settings.learningRate) + 3
         return 0.7 - 0.05 * distance * distance + (trial.fold == 0 ? -0.15 : 0.05) * distance
       }
     }
     let configurations = study.leaderboards(of: records)[0].ranking.configurations
     #expect(configurations.allSatisfy { $0.members.map(\.trial.fold) == [0, 1, 2, 3] })
-    #expect(abs(log10(configurations[0].members[0].trial.arm.learningRate) + 3) < 0.05)
+    #expect(abs(log10(configurations[0].members[0].trial.settings.learningRate) + 3) < 0.05)
   }
 }
 

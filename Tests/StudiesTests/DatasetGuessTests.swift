@@ -37,8 +37,12 @@ import TrialTestKit
   @Test func `images without masks get the swap test and the crop to the center`() throws {
     let experiment = try study().experiments[0]
     #expect(experiment.source.format.positiveClass == 0)
-    #expect(experiment.arms[0].patientInput == .logits && experiment.arms[0].recommendation == [.secondPass])
-    #expect(experiment.source.region == .center(.standard) && experiment.arms[0].mitigations[0].centerBox == .standard)
+    #expect(
+      experiment.arms[0].settings.patientInput == .logits && experiment.arms[0].settings.recommendation == [.secondPass]
+    )
+    #expect(
+      experiment.source.region == .center(.standard)
+        && experiment.arms[0].settings.mitigations[0].centerBox == .standard)
     #expect(experiment.evaluates(.swapAccuracy))
   }
 
@@ -46,14 +50,14 @@ import TrialTestKit
     let guessed = try study().trials()[0]
     let written = try study(data: ", positive: glaucoma, region: center", swapTest: "always", mitigation: "second_pass")
       .trials()[0]
-    #expect(written.identity == guessed.identity && written.arm == guessed.arm)
+    #expect(written.identity == guessed.identity && written.settings == guessed.settings)
     #expect(written.experiment.runsSwapTest == guessed.experiment.runsSwapTest)
     #expect(written.experiment.source.format == guessed.experiment.source.format)
   }
 
   @Test func `box can be moved, and no region means no swap test`() throws {
     let moved = try study(data: ", region: {center: [0, 0.25, 1, 0.5]}").experiments[0]
-    let pixels = try #require(moved.arms[0].mitigations[0].centerBox).pixels(height: 32, width: 48)
+    let pixels = try #require(moved.arms[0].settings.mitigations[0].centerBox).pixels(height: 32, width: 48)
     #expect(pixels.rows == 8..<16 && pixels.columns == 0..<48)
     #expect(try !study(data: ", region: none", swapTest: "always", mitigation: "none").experiments[0].runsSwapTest)
     let growth = try StudyGrowth(

@@ -30,13 +30,13 @@ import Testing
   ])
   func `learning rate follows the kind of network`(model: String, rate: Double, factors: [Double]) throws {
     let arm = try study("model: \(model)").experiments[0].arms[0]
-    #expect(arm.learningRate == rate && arm.learningRateMultipliers.map(\.factor) == factors)
+    #expect(arm.settings.learningRate == rate && arm.settings.learningRateMultipliers.map(\.factor) == factors)
   }
 
   @Test func `study is refused for what a worker would refuse`() throws {
     var study = try study("batch_size: 8")
     #expect(study.rejectionReason(among: study.trials()) == nil)
-    study.experiments[0].arms[0].trainableLayers = .from("absent")
+    study.experiments[0].arms[0].settings.trainableLayers = .from("absent")
     let reason = try #require(study.trials()[0].rejectionReason)
     #expect(study.rejectionReason(among: study.trials()) == "arm `a` of experiment `e`: \(reason)")
     #expect(study.validConfigurations(like: study.trials()).isEmpty)

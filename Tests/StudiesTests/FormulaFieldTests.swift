@@ -18,7 +18,7 @@ import TrialTestKit
 
   private func trial(_ mitigation: String) throws -> Trial {
     let trials = try StudyFile.parse(text: text(mitigation), name: "study.yaml").trials()
-    return try #require(trials.first { $0.arm.name == "b" })
+    return try #require(trials.first { $0.armName == "b" })
   }
 
   private static let mistakes: [(String, Int, String)] = [
@@ -60,7 +60,8 @@ import TrialTestKit
   @Test(arguments: mistakes) func `error names file, line, field and column`(
     formula: String, column: Int, problem: String
   ) {
-    let expected = "study.yaml:14: experiments[0].arms[1].mitigation.formula: column \(column) of the formula: "
+    let expected =
+      "study.yaml:14: experiments[0].arms[1].mitigation.formula: column \(column) of the formula: "
     #expect(StudySamples.failure(text("{formula: '\(formula)'}")) == expected + problem)
   }
 
@@ -84,20 +85,20 @@ import TrialTestKit
     #expect(try trial("{formula: ' sum( - map*outside )-1'}").identity == original.identity)
     #expect(try trial("{formula: 'sum(-map * inside) - 1'}").identity != original.identity)
     let decoded = try JSONDecoder().decode(Trial.self, from: JSONEncoder().encode(original))
-    #expect(decoded.arm.mitigation?.type.formula?.text == "sum(-map * outside) - 1")
+    #expect(decoded.settings.mitigation?.type.formula?.text == "sum(-map * outside) - 1")
     #expect(decoded.rejectionReason == nil)
   }
 
   @Test func `list of formulas makes an arm of each`() throws {
     let study = try StudyFile.parse(text: text("{formula: ['sum(map^2)', 'sum(contrast^2)']}"), name: "study.yaml")
-    let formulas = study.experiments[0].arms.map { $0.mitigation?.type.formula?.text }
+    let formulas = study.experiments[0].arms.map { $0.settings.mitigation?.type.formula?.text }
     #expect(formulas == [nil, "sum(map^2)", "sum(contrast^2)"])
   }
 
   @Test func `training with the formula of a built-in loss gives its results`() throws {
     func firstEpoch(_ kind: MitigationKind) throws -> EpochResult {
       var arm = TrainingSamples.arm(epochs: 1)
-      arm.mitigations = [MitigationSettings(type: kind, method: .hirescam, targetClass: .trueClass, weight: 2)]
+      arm.settings.mitigations = [MitigationSettings(type: kind, method: .hirescam, targetClass: .trueClass, weight: 2)]
       return try #require(try TrialDirectory().train(TrainingSamples.trial(arm)).epochs.first)
     }
 

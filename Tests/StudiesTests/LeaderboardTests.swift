@@ -15,7 +15,7 @@ struct LeaderboardTests {
       arms: \(arms)
       \(fields)
       """
-    return try StudyFile(text: text, name: "s.yaml").unresolved
+    return try StudyFile.parse(text: text, name: "s.yaml")
   }
 
   private func record(_ trial: Trial, accuracy: Double?, loss: Double = 1, robust: Double? = nil) -> TrialRecord {
@@ -95,7 +95,8 @@ struct LeaderboardTests {
     let leaderboard = grid.leaderboards(of: records)[0]
     #expect(leaderboard.ranking.configurations.map(\.value) == [0.75, 0.625])
     #expect(leaderboard.ranking.configurations.first?.members.map(\.trial.id) == ["e-a-01", "e-a-03"])
-    #expect(leaderboard.ranking.configurations.first?.members == leaderboard.ranking.best { $0.name == "a" }?.members)
+    #expect(
+      leaderboard.ranking.configurations.first?.members == leaderboard.ranking.best { $0.armName == "a" }?.members)
   }
 
   @Test func `loss breaks ties, and unfinished trials do not count`() throws {

@@ -39,11 +39,12 @@ import TrialTestKit
 
   @Test func `field determines the normalization of the network`() throws {
     let trial = try study("model: resnet18\npreprocessing: imagenet").trials()[0]
-    #expect(trial.arm.inputNormalization == .imagenet && trial.baseNetwork.inputNormalization == .imagenet)
+    #expect(trial.settings.inputNormalization == .imagenet && trial.baseNetwork.inputNormalization == .imagenet)
     #expect(try study("preprocessing: inception") == study(""))
-    #expect(try study("preprocessing: raw").experiments[0].arms[0].inputNormalization == .pixelValues)
-    #expect(try study("preprocessing: {mean: 0.25, std: [0.125]}").experiments[0].arms[0].inputNormalization == gray)
-    #expect(try study("").experiments[0].arms[0].inputNormalization == nil)
+    #expect(try study("preprocessing: raw").experiments[0].arms[0].settings.inputNormalization == .pixelValues)
+    #expect(
+      try study("preprocessing: {mean: 0.25, std: [0.125]}").experiments[0].arms[0].settings.inputNormalization == gray)
+    #expect(try study("").experiments[0].arms[0].settings.inputNormalization == nil)
   }
 
   @Test(arguments: [
@@ -61,13 +62,13 @@ import TrialTestKit
 
   @Test func `weights state the normalization`() throws {
     try write(metadata: gray.metadata)
-    #expect(try study("weights: weights.safetensors").experiments[0].arms[0].inputNormalization == gray)
+    #expect(try study("weights: weights.safetensors").experiments[0].arms[0].settings.inputNormalization == gray)
     // The field takes precedence.
     let explicit = try study("weights: weights.safetensors\npreprocessing: inception")
-    #expect(explicit.experiments[0].arms[0].inputNormalization == .inception && explicit.settingWarnings == [])
+    #expect(explicit.experiments[0].arms[0].settings.inputNormalization == .inception && explicit.settingWarnings == [])
     // A normalization for three channels cannot be that of a network for gray images.
     try write(metadata: InputNormalization.imagenet.metadata)
-    #expect(try study("weights: weights.safetensors").experiments[0].arms[0].inputNormalization == nil)
+    #expect(try study("weights: weights.safetensors").experiments[0].arms[0].settings.inputNormalization == nil)
   }
 
   @Test func `network that normalizes pixels itself is assumed to take them unchanged`() throws {
@@ -84,7 +85,7 @@ import TrialTestKit
     file.metadataProps = []
     try file.serializedData().write(to: directory.appending(path: "scaled.onnx"))
     let scaled = try study("model: {onnx: scaled.onnx}")
-    #expect(scaled.experiments[0].arms[0].inputNormalization == .pixelValues)
+    #expect(scaled.experiments[0].arms[0].settings.inputNormalization == .pixelValues)
     #expect(scaled.settingWarnings.contains { $0.contains("pixels from 0 to 255 (`preprocessing`)") })
   }
 
@@ -92,7 +93,7 @@ import TrialTestKit
     try write()
     let configuration = #"{"pretrained_cfg": {"mean": [0.25], "std": [0.125], "num_classes": 5}}"#
     try Data(configuration.utf8).write(to: directory.appending(path: "config.json"))
-    #expect(try study("weights: weights.safetensors").experiments[0].arms[0].inputNormalization == gray)
+    #expect(try study("weights: weights.safetensors").experiments[0].arms[0].settings.inputNormalization == gray)
   }
 
   @Test func `weights without a stated normalization cause a warning`() throws {
@@ -109,7 +110,7 @@ import TrialTestKit
   /// So that they can be the `weights` of another study.
   @Test func `trained weights state their normalization`() throws {
     var trial = TrainingSamples.trial()
-    trial.arm.inputNormalization = gray
+    trial.settings.inputNormalization = gray
     let trained = try TrialDirectory()
     try trained.train(trial)
     #expect(InputNormalization(metadata: try Safetensors(data: trained.weights(), name: "weights").metadata) == gray)
@@ -124,6 +125,6 @@ import TrialTestKit
     try write(metadata: gray.metadata)
     let stored = try JSONEncoder().encode(study("weights: weights.safetensors"))
     #expect(
-      try JSONDecoder().decode(Study.self, from: stored).trials().allSatisfy { $0.arm.inputNormalization == gray })
+      try JSONDecoder().decode(Study.self, from: stored).trials().allSatisfy { $0.settings.inputNormalization == gray })
   }
 }

@@ -37,7 +37,7 @@ import TrialTestKit
   @Test(arguments: [(2, [2, 6]), (3, [3, 9]), (4, [4]), (10, [])] as [(Int, [Int])])
   func `rungs begin at the end of the grace period`(period: Int, rungs: [Int]) throws {
     let sweep = try SimulatedSweep(Self.search.replacing("epochs: 9", with: "epochs: 18\ngrace_period: \(period)"))
-    #expect(sweep.trials[0].arm.rungs == rungs)
+    #expect(sweep.trials[0].settings.rungs == rungs)
     #expect(try epochCounts(sweep, accuracies: [0.9, 0.1]) == [18, rungs.first ?? 18])
     #expect(sweep.study.settingWarnings.contains { $0.contains("`pruner` has no effect") } == rungs.isEmpty)
   }
@@ -45,8 +45,8 @@ import TrialTestKit
   @Test func `trial is not compared with one whose mitigation has not begun`() throws {
     let mitigation = "mitigation: {type: energy, delay_epochs: {choice: [0, 3]}}"
     let sweep = try SimulatedSweep("\(Self.search)\nsampler: sobol\n\(mitigation)")
-    let late = try #require(sweep.trials.first { $0.arm.mitigations[0].delayEpochs == 3 })
-    let early = try #require(sweep.trials.first { $0.arm.mitigations[0].delayEpochs == 0 })
+    let late = try #require(sweep.trials.first { $0.settings.mitigations[0].delayEpochs == 3 })
+    let early = try #require(sweep.trials.first { $0.settings.mitigations[0].delayEpochs == 0 })
     try sweep.run(late.number) { _, _ in 0.9 }
     #expect(try sweep.run(early.number) { _, _ in 0.1 }.state == .done)
   }
@@ -56,7 +56,9 @@ import TrialTestKit
   ])
   func `trial is compared only with trials that are as far in their training`(fields: String) throws {
     let sweep = try SimulatedSweep("\(Self.search.replacing("epochs: 9", with: fields))\nsampler: sobol")
-    let trials = sweep.trials.sorted { ($0.arm.epochs, $0.arm.warmupEpochs) < ($1.arm.epochs, $1.arm.warmupEpochs) }
+    let trials = sweep.trials.sorted {
+      ($0.settings.epochs, $0.settings.warmupEpochs) < ($1.settings.epochs, $1.settings.warmupEpochs)
+    }
     let slow = Array(trials.suffix(2))
     try sweep.run(trials[0].number) { _, _ in 0.9 }
     #expect(try sweep.run(slow[0].number) { _, _ in 0.5 }.state == .done)
@@ -100,7 +102,7 @@ import TrialTestKit
       #expect(answers.updateValue(isPruned, forKey: [trial.number, accuracies.count]) ?? isPruned == isPruned)
       if random.uniform() < 0.1 {
         running.append((trial, random.uniform(below: accuracies.count)))
-      } else if isPruned || trial.arm.isComplete(after: SimulatedSweep.epochs(accuracies)) {
+      } else if isPruned || trial.settings.isComplete(after: SimulatedSweep.epochs(accuracies)) {
         sweep.finish(trial, accuracies: accuracies, isPruned: isPruned)
       } else {
         running.append((trial, accuracies.count))

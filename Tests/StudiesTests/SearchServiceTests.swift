@@ -19,9 +19,9 @@ import TrialTestKit
   @Test func `answers do not change after a restart`() throws {
     let sweep = try SimulatedSweep(
       Self.search + "\nmitigation: {choice: [none, {type: paper, weight: {low: 1, high: 9}}]}")
-    let trials = try (0..<12).map { try sweep.run($0) { trial, _ in 50 * trial.arm.learningRate }.trial }
+    let trials = try (0..<12).map { try sweep.run($0) { trial, _ in 50 * trial.settings.learningRate }.trial }
     #expect(trials.allSatisfy { !$0.hasUnsampledValues && $0.rejectionReason == nil })
-    #expect(trials.allSatisfy { $0.arm.mitigationWeight == $0.sampledValues["mitigation.weight"]?.number })
+    #expect(trials.allSatisfy { $0.settings.mitigationWeight == $0.sampledValues["mitigation.weight"]?.number })
     let running = try sweep.begin(12)
     try sweep.run(13) { _, _ in 1 }
     sweep.restart()
@@ -35,7 +35,7 @@ import TrialTestKit
     let sweep = try SimulatedSweep(Self.search.replacing("epochs: 1", with: fields))
 
     func distance(_ trial: Trial) -> Double {
-      abs(log10(trial.arm.learningRate) + 3) + (trial.arm.optimizer == .sgd ? 0 : 0.5)
+      abs(log10(trial.settings.learningRate) + 3) + (trial.settings.optimizer == .sgd ? 0 : 0.5)
     }
 
     let records = try (0..<20).map { try sweep.run($0) { 0.9 + 0.01 * Double($1) - distance($0) / 2 } }
@@ -84,7 +84,7 @@ import TrialTestKit
     let winner = try #require(zip(accuracies, sweep.records).max { $0.0 < $1.0 }).1.trial
     let finals = sweep.records.dropFirst(6).map(\.trial)
     #expect(finals.map(\.id) == ["\(winner.id).final00", "\(winner.id).final01"])
-    #expect(finals.allSatisfy { $0.arm == winner.arm && $0.rejectionReason == nil })
+    #expect(finals.allSatisfy { $0.settings == winner.settings && $0.rejectionReason == nil })
     sweep.restart()
     var service = sweep.service
     let added = service.addFinalTrials(of: winner.armID)

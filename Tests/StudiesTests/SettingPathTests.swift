@@ -8,7 +8,7 @@ import Testing
       {name: s, \(outer), arms: [{name: a, \(own)}],
         experiments: [{name: e, scenario: size, images: {training: 8, validation: 4, test: 4}}]}
       """
-    return try StudyFile(text: text, name: "s.yaml").unresolved.experiments[0].arms[0]
+    return try StudyFile.parse(text: text, name: "s.yaml").experiments[0].arms[0]
   }
 
   @Test(arguments: [
@@ -36,7 +36,7 @@ import Testing
     let range = "{type: l1, weight: {low: 1, high: 4}}"
     let named = try arm("mitigation: [dice, \(range)], start_from: [{l1.weight: 2}]")
     #expect(named.title(ofSetting: "mitigation2.weight") == "l1.weight")
-    #expect(named.startFrom == [["mitigation2.weight": .number(2)]])
+    #expect(named.search.startFrom == [["mitigation2.weight": .number(2)]])
     let varying = try arm("mitigation: [dice, \(range.replacing("l1", with: "{choice: [l1, paper]}"))]")
     #expect(varying.title(ofSetting: "mitigation2.weight") == "mitigation2.weight")
   }

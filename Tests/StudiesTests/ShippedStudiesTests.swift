@@ -26,16 +26,17 @@ import TrialTestKit
     #expect(arms.map(\.name) == ["baseline", "baseline-mse", "paper", "contrastive"])
     #expect(study.experiments[2].arms == arms.filter { $0.name != "baseline-mse" })
     for (var arm, other) in zip(study.experiments[0].arms, study.experiments[2].arms) {
-      arm.targetLayers = []
+      arm.settings.targetLayers = []
       #expect(arm == other)
     }
     #expect(
-      arms[2].mitigation == MitigationSettings(type: .paper, method: .hirescam, targetClass: .trueClass, weight: 1))
+      arms[2].settings.mitigation
+        == MitigationSettings(type: .paper, method: .hirescam, targetClass: .trueClass, weight: 1))
     // The arms of a pair differ only in the heatmap loss.
     for (arm, reference) in [(3, 0), (2, 1)] {
       var matched = arms[arm]
       matched.name = arms[reference].name
-      matched.mitigation = nil
+      matched.settings.mitigation = nil
       #expect(matched == arms[reference])
     }
     #expect(study.comparisons.first?.metric == Metric(.accuracyMarkerSwapped))
@@ -72,8 +73,9 @@ import TrialTestKit
     for text in texts {
       let study = try StudyFile.parse(text: text, name: "study.yaml")
       for arm in study.experiments.flatMap(\.arms) {
-        let type = arm.mitigations.first.map { $0.type.formula == nil ? $0.type.name : "formula" } ?? "baseline"
-        let isRecommended = !arm.recommendation.isEmpty && ["recommended", "center"].contains(arm.name)
+        let type =
+          arm.settings.mitigations.first.map { $0.type.formula == nil ? $0.type.name : "formula" } ?? "baseline"
+        let isRecommended = !arm.settings.recommendation.isEmpty && ["recommended", "center"].contains(arm.name)
         #expect(arm.name.hasPrefix(type) || isRecommended, "\(study.name)")
       }
     }
@@ -86,11 +88,11 @@ import TrialTestKit
     #expect(study.name == name)
     #expect(study.experiments.map(\.source.syntheticDataset) == [.size, .tag])
     for experiment in study.experiments {
-      #expect(experiment.arms[0].model == .vgg16)
-      #expect(experiment.arms[0].weights?.path == "timm/vgg16.tv_in1k")
+      #expect(experiment.arms[0].settings.model == .vgg16)
+      #expect(experiment.arms[0].settings.weights?.path == "timm/vgg16.tv_in1k")
       #expect(experiment.images == ImageCounts(training: 10_000, validation: 3000, test: 300))
       #expect(experiment.minValidationAccuracy == 0.95)
-      #expect(experiment.arms.allSatisfy { $0.optimizer == .adam })
+      #expect(experiment.arms.allSatisfy { $0.settings.optimizer == .adam })
     }
     return study
   }
@@ -112,9 +114,9 @@ import TrialTestKit
         ).sampling(learningRates: 5e-7...5e-5, by: .bayesian),
       ]
       for index in expected.indices {
-        expected[index].model = .vgg16
-        expected[index].weights = experiment.arms[0].weights
-        expected[index].inputNormalization = InputNormalization(mean: [0.5], standardDeviation: [0.5])
+        expected[index].settings.model = .vgg16
+        expected[index].settings.weights = experiment.arms[0].settings.weights
+        expected[index].settings.inputNormalization = InputNormalization(mean: [0.5], standardDeviation: [0.5])
       }
       #expect(experiment.arms == expected)
     }
@@ -123,7 +125,7 @@ import TrialTestKit
   /// The published figures belong to these rates.
   @Test func `default study keeps its learning rates`() throws {
     let text = try String(contentsOf: root.appendingPathComponent("cluster/studies/default.yaml"), encoding: .utf8)
-    let rates = try StudyFile.parse(text: text, name: "default").trials().prefix(2).map(\.arm.learningRate)
+    let rates = try StudyFile.parse(text: text, name: "default").trials().prefix(2).map(\.settings.learningRate)
     #expect(rates == [0.0012010560074962049, 0.0012105941390563664])
   }
 
@@ -154,17 +156,17 @@ import TrialTestKit
     for experiment in try parse("paper-matched").experiments {
       #expect(experiment.arms.map(\.name) == ["baseline", "baseline-mse", "paper", "energy"])
       #expect(
-        experiment.arms.map(\.classificationLoss) == [
+        experiment.arms.map(\.settings.classificationLoss) == [
           .crossEntropy, .meanSquaredError, .meanSquaredError, .meanSquaredError,
         ])
-      #expect(experiment.arms.map(\.mitigation?.type) == [nil, nil, .paper, .energy])
+      #expect(experiment.arms.map(\.settings.mitigation?.type) == [nil, nil, .paper, .energy])
       for var arm in experiment.arms {
         arm.name = "baseline"
-        arm.classificationLoss = .crossEntropy
-        arm.mitigation = nil
-        arm.recommendation = []
+        arm.settings.classificationLoss = .crossEntropy
+        arm.settings.mitigation = nil
+        arm.settings.recommendation = []
         #expect(arm == experiment.arms[0])
-        #expect(arm.trainableLayers == .all)
+        #expect(arm.settings.trainableLayers == .all)
       }
     }
   }
@@ -174,8 +176,8 @@ import TrialTestKit
       for var arm in experiment.arms {
         #expect(arm.isMatched(with: experiment.arms[0]))
         arm.name = "baseline"
-        arm.mitigation = nil
-        arm.recommendation = []
+        arm.settings.mitigation = nil
+        arm.settings.recommendation = []
         #expect(arm == experiment.arms[0])
       }
     }
@@ -196,7 +198,8 @@ import TrialTestKit
 
   @Test(arguments: MaskKind.allCases) func `each kind of mask can be named`(kind: MaskKind) throws {
     let text = StudySamples.valid(replacing: "weight: 0.5", by: "mask: \(kind.rawValue)")
-    #expect(try StudyFile.parse(text: text, name: "study.yaml").experiments[0].arms[1].mitigation?.mask == kind)
+    #expect(
+      try StudyFile.parse(text: text, name: "study.yaml").experiments[0].arms[1].settings.mitigation?.mask == kind)
   }
 
   @Test func `all methods are those for all networks`() throws {
@@ -209,7 +212,7 @@ import TrialTestKit
   @Test func `weights study searches weight and learning rate`() throws {
     let trials = try load("weights").trials()
     #expect(trials.count == 80)
-    #expect(Set(trials.compactMap(\.arm.mitigation?.weight)).count == 40)
+    #expect(Set(trials.compactMap(\.settings.mitigation?.weight)).count == 40)
     #expect(trials.allSatisfy { $0.rejectionReason == nil })
   }
 
@@ -218,7 +221,7 @@ import TrialTestKit
     for kind in MitigationKind.allCases where kind.addsLossTerm && kind != .camVariance {
       let text = StudySamples.valid(replacing: "type: energy, weight: 0.5", by: "type: \(kind.rawValue)")
       let arm = try StudyFile.parse(text: text, name: "study.yaml").experiments[0].arms[1]
-      #expect(arm.mitigation?.weight == kind.defaultWeight)
+      #expect(arm.settings.mitigation?.weight == kind.defaultWeight)
     }
   }
 

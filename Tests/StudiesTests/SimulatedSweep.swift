@@ -53,7 +53,7 @@ final class SimulatedSweep {
 
   /// Reports the last of some accuracies, and returns whether the trial is pruned.
   func shouldPrune(_ trial: Trial, after accuracies: [Double]) throws -> Bool {
-    let isLast = trial.arm.isComplete(after: Self.epochs(accuracies))
+    let isLast = trial.settings.isComplete(after: Self.epochs(accuracies))
     let query = SearchQuery.shouldPrune(epoch: accuracies.count, value: accuracies.last ?? 0, isLast: isLast)
     return try answer(to: query, of: trial)
   }
@@ -61,7 +61,7 @@ final class SimulatedSweep {
   func finish(_ trial: Trial, accuracies: [Double], isPruned: Bool = false) {
     var result = TrialResult(epochs: Self.epochs(accuracies), test: nil)
     result.isPruned = isPruned
-    result.sampledValues = trial.arm.isAdaptive ? trial.sampledValues : nil
+    result.sampledValues = trial.search.isAdaptive ? trial.sampledValues : nil
     let record = TrialRecord(trial: trial, state: result.state, result: result, failure: nil, worker: nil, attempts: 1)
     records[trial.number] = record
     guard service.end(record) else { return }
@@ -76,9 +76,9 @@ final class SimulatedSweep {
     let trial = try begin(number)
     var accuracies: [Double] = []
     var isPruned = false
-    while !isPruned, !trial.arm.isComplete(after: Self.epochs(accuracies)) {
+    while !isPruned, !trial.settings.isComplete(after: Self.epochs(accuracies)) {
       accuracies.append(accuracy(trial, accuracies.count + 1))
-      if trial.arm.pruner != .none { isPruned = try shouldPrune(trial, after: accuracies) }
+      if trial.settings.pruner != .none { isPruned = try shouldPrune(trial, after: accuracies) }
     }
     finish(trial, accuracies: accuracies, isPruned: isPruned)
     return records[number]

@@ -27,14 +27,16 @@ import Testing
     let plain = try trials(of: "sampler: \(sampler)")
     let started = try trials(
       of: "sampler: \(sampler)\nstart_from: [\(Self.winner), {learning_rate: 1e-5}, {mitigation.weight: 9}]")
-    let first = started[0].arm
+    let first = started[0].settings
     #expect(first.learningRate == 0.003 && first.batchSize == 3 && first.mitigations.map(\.weight) == [2])
     #expect(started[0].sampledValues.yamlText == Self.winner)
     #expect(started[1].sampledValues == plain[1].sampledValues.merging(["learning_rate": .number(1e-5)]) { $1 })
     // The weight exists for only one of the choices.
-    #expect(started[2].arm.mitigations.map(\.weight) == [9] && started[2].arm.learningRate == plain[2].arm.learningRate)
+    #expect(
+      started[2].settings.mitigations.map(\.weight) == [9]
+        && started[2].settings.learningRate == plain[2].settings.learningRate)
     #expect(started.dropFirst(3).map(\.identity) == plain.dropFirst(3).map(\.identity))
-    #expect(!first.isMatched(with: plain[0].arm))
+    #expect(!started[0].arm.isMatched(with: plain[0].arm))
   }
 
   @Test func `sampler looks near a good start`() throws {
@@ -43,9 +45,9 @@ import Testing
         "trials_per_arm: 7\nepochs: 1\nsampler: bayesian\nlearning_rate: {low: 1e-9, high: 1}\n"
           + "start_from: [{learning_rate: \(start)}]")
       let records = try (0..<5).map { number in
-        try sweep.run(number) { trial, _ in trial.arm.learningRate == start ? 0.9 : 0.5 }
+        try sweep.run(number) { trial, _ in trial.settings.learningRate == start ? 0.9 : 0.5 }
       }
-      return records[4].trial.arm.learningRate
+      return records[4].trial.settings.learningRate
     }
 
     #expect(try lastRate(start: 1e-8) < 1e-6 && lastRate(start: 0.1) > 1e-3)
@@ -57,7 +59,8 @@ import Testing
        start_from: [{ema_decay: 0.6}], arms: [{name: a}, {name: b, ema_decay: {low: 0.5, high: 0.9}},
        {name: c, ema_decay: {low: 0.7, high: 0.9}, start_from: none}]}
       """
-    #expect(try StudyFile.parse(text: text, name: "s.yaml").experiments[0].arms.map(\.startFrom.count) == [0, 1, 0])
+    #expect(
+      try StudyFile.parse(text: text, name: "s.yaml").experiments[0].arms.map(\.search.startFrom.count) == [0, 1, 0])
   }
 
   @Test(arguments: [

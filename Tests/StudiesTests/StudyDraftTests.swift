@@ -153,7 +153,7 @@ import Testing
       #expect(
         draft.text.hasPrefix("# Written by `heatsweep run photos --model compact --counterexamples reversed` for "))
       let study = try study(draft, directory)
-      #expect(study.experiments[0].arms.map(\.mitigation?.type) == [nil, .lastLayerRetraining])
+      #expect(study.experiments[0].arms.map(\.settings.mitigation?.type) == [nil, .lastLayerRetraining])
       #expect(study.plannedComparisons.map(\.metric) == [Metric(.worstGroupAccuracy), .testAccuracy])
       #expect(study.experiments[0].source.format.groups == ["counterexamples", "original"])
 
@@ -188,7 +188,7 @@ import Testing
       let adjusted = try study(draft, directory, group: group)
       let arm = try #require(adjusted.experiments[0].arms.last)
       #expect(arm.name == (hasMasks ? "background_exchange_adjusted" : "group_adjustment") && !arm.isAlwaysRecommended)
-      #expect(arm.mitigations.map(\.type) == (hasMasks ? [.backgroundExchange] : []) + [.groupAdjustment])
+      #expect(arm.settings.mitigations.map(\.type) == (hasMasks ? [.backgroundExchange] : []) + [.groupAdjustment])
       #expect(adjusted.experiments[0].source.format.groups == ["No", "Yes"])
       #expect(adjusted.plannedComparisons.filter { $0.arm != arm.name } == plain.plannedComparisons)
       #expect(adjusted.plannedComparisons.contains { $0.arm == arm.name })
@@ -208,9 +208,9 @@ import Testing
       #expect(draft.text.hasPrefix("# Written by `heatsweep run photos` for 12 images of 2 classes."))
       let experiment = try StudyFile.parse(text: draft.text, name: "photos.yaml").experiments[0]
       #expect(
-        experiment.arms[0].model == .named("dinov2_small")
-          && experiment.arms[0].weights?.path == "facebook/dinov2-small")
-      #expect(experiment.arms[0].trainableLayers == .head)
+        experiment.arms[0].settings.model == .named("dinov2_small")
+          && experiment.arms[0].settings.weights?.path == "facebook/dinov2-small")
+      #expect(experiment.arms[0].settings.trainableLayers == .head)
 
       let other = StudyDraft.Options(model: "resnet18", epochs: 30)
       let text = try StudyDraft(folder: folder, directory: directory, options: other).text
@@ -218,7 +218,7 @@ import Testing
       // The sides are multiples of 32 pixels, in the shape of the images.
       #expect(text.contains("size: [192, 256] "), "\(text)")
       let resnet = try StudyFile.parse(text: text, name: "photos.yaml").experiments[0]
-      #expect(resnet.arms[0].weights?.path == "timm/resnet18.a1_in1k" && resnet.arms[0].epochs == 30)
+      #expect(resnet.arms[0].settings.weights?.path == "timm/resnet18.a1_in1k" && resnet.arms[0].settings.epochs == 30)
     }
   }
 
@@ -230,7 +230,7 @@ import Testing
       let text = draft.text.replacing("# - {name: ", with: "- {name: ")
       let arms = try StudyFile.parse(text: text, name: "photos.yaml").experiments[0].arms
       #expect(arms.count > 1 && arms.dropFirst().allSatisfy { $0.differingSettings(from: arms[0]) == ["mitigation"] })
-      #expect(arms[0].isLinearProbe == (epochs == nil))
+      #expect(arms[0].settings.isLinearProbe == (epochs == nil))
       #expect(text.contains("\nrefit: false") == (epochs == nil && counterexamples != nil))
     }
   }

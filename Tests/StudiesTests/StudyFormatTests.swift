@@ -12,10 +12,11 @@ import TrialTestKit
       name: "a", classificationLoss: .crossEntropy, trainableLayers: .all, optimizer: .adamw,
       learningRate: 0, learningRateSchedule: .warmupLinearDecay, epochs: 2, batchSize: 8
     ).sampling(learningRates: 1e-4...1e-2)
-    plain.weightDecay = 0.01
+    plain.settings.weightDecay = 0.01
     var guided = plain
     guided.name = "b"
-    guided.mitigation = MitigationSettings(type: .energy, method: .hirescam, targetClass: .trueClass, weight: 0.5)
+    guided.settings.mitigation = MitigationSettings(
+      type: .energy, method: .hirescam, targetClass: .trueClass, weight: 0.5)
     var one = Experiment(
       name: "one", source: .synthetic(.size, shortcutStrength: nil),
       images: ImageCounts(training: 16, validation: 8, test: 4), trialsPerArm: 3,
@@ -74,24 +75,24 @@ import TrialTestKit
         """, name: "study.yaml")
     #expect(study.seed == .max)
     let inherits = study.experiments[0]
-    #expect(inherits.arms[0].model == .vgg16)
+    #expect(inherits.arms[0].settings.model == .vgg16)
     #expect(inherits.source.syntheticDataset == .corner)
-    #expect(inherits.arms[0].weights == WeightsFile(path: "first.safetensors"))
+    #expect(inherits.arms[0].settings.weights == WeightsFile(path: "first.safetensors", digest: "0"))
     #expect(inherits.minValidationAccuracy == 0)
     var shared = Arm(
       name: "shared", classificationLoss: .meanSquaredError,
       mitigations: [MitigationSettings(type: .paper, method: .gradcam, targetClass: .predictedClass, weight: 2)],
       trainableLayers: .head, optimizer: .sgd, learningRate: 0.1,
       learningRateSchedule: LearningRateSchedule(warmupRatio: 0, decay: .cosine), epochs: 1, batchSize: 4)
-    shared.model = .vgg16
-    shared.classWeights = .balanced
-    shared.weights = WeightsFile(path: "first.safetensors")
+    shared.settings.model = .vgg16
+    shared.settings.classWeights = .balanced
+    shared.settings.weights = WeightsFile(path: "first.safetensors", digest: "0")
     #expect(inherits.arms == [shared])
     let overrides = study.experiments[1]
-    #expect(overrides.arms[0].model == .compact)
+    #expect(overrides.arms[0].settings.model == .compact)
     #expect(overrides.images == ImageCounts(training: 8, validation: 4, test: 4))
     #expect(overrides.trialsPerArm == 1)
-    #expect(overrides.arms[0].weights == nil)
+    #expect(overrides.arms[0].settings.weights == nil)
     #expect(overrides.minValidationAccuracy == 1)
     #expect(
       overrides.arms == [
@@ -116,7 +117,7 @@ import TrialTestKit
       "trials_per_arm: 3", with: "trials_per_arm: *count")
     let experiment = try StudyFile.parse(text: text, name: "study.yaml").experiments[0]
     #expect(experiment.trialsPerArm == 5)
-    #expect(experiment.arms[0].epochs == 5)
+    #expect(experiment.arms[0].settings.epochs == 5)
   }
 
   @Test(arguments: ["\u{FEFF}", "---\n", "# A comment with stars *********************** in it\n", "%YAML 1.1\n---\n"])

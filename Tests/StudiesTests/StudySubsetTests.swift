@@ -46,7 +46,7 @@ import TrialTestKit
       study.experiments.map(\.images) == Array(repeating: ImageCounts(training: 8, validation: 8, test: 4), count: 2))
     #expect(study.trials().map(\.seed) == whole.trials().map(\.seed))
     #expect(study.trials().map(\.imageSeed) == whole.trials().map(\.imageSeed))
-    #expect(study.trials().map(\.arm.learningRate) == whole.trials().map(\.arm.learningRate))
+    #expect(study.trials().map(\.settings.learningRate) == whole.trials().map(\.settings.learningRate))
     #expect(study.subset?.description == "at most 8 images per split")
   }
 

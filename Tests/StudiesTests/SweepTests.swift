@@ -14,7 +14,7 @@ struct SweepTests {
       \(fields)
       \(arms.map { "arms: \($0)" } ?? "")
       """
-    return try StudyFile(text: text, name: "s.yaml").unresolved
+    return try StudyFile.parse(text: text, name: "s.yaml")
   }
 
   private func names(_ study: Study) -> [String] {
@@ -23,7 +23,7 @@ struct SweepTests {
 
   private func values(of field: String, in trials: [Trial]) throws -> [Double] {
     let setting = try #require(SettingColumn(field: field))
-    return trials.compactMap { setting.valueInArm($0.arm).flatMap { Double($0.description) } }
+    return trials.compactMap { setting.value(in: $0).flatMap { Double($0.description) } }
   }
 
   @Test func `lists make an arm of each combination, named after its values`() throws {
@@ -31,7 +31,7 @@ struct SweepTests {
     #expect(
       names(swept) == ["a-adamw-batch_size_8", "a-adamw-batch_size_16", "a-sgd-batch_size_8", "a-sgd-batch_size_16"])
     let last = try #require(swept.experiments[0].arms.last)
-    #expect(last.optimizer == .sgd && last.batchSize == 16)
+    #expect(last.settings.optimizer == .sgd && last.settings.batchSize == 16)
     #expect(try names(study("epochs: [1, 2]", arms: nil)) == ["epochs_1", "epochs_2"])
     let overridden = try study("epochs: [1, 2]", arms: "[{name: a}, {name: b, epochs: 5}]")
     #expect(names(overridden) == ["a-epochs_1", "a-epochs_2", "b"])
@@ -69,8 +69,8 @@ struct SweepTests {
     let arms = "[{name: small, target_layers: conv4}, {name: large, model: resnet18, preprocessing: imagenet}]"
     let trials = try study("trials_per_arm: 1", arms: arms).trials()
     #expect(trials.map(\.network.name) == ["compact", "resnet18"])
-    #expect(trials.map(\.arm.targetLayers) == [["conv4"], []])
-    #expect(trials.map(\.arm.inputNormalization) == [nil, .imagenet])
+    #expect(trials.map(\.settings.targetLayers) == [["conv4"], []])
+    #expect(trials.map(\.settings.inputNormalization) == [nil, .imagenet])
     #expect(trials[0].seed == trials[1].seed)
   }
 
@@ -82,7 +82,7 @@ struct SweepTests {
     let decays = try values(of: "weight_decay", in: trials)
     #expect(decays.prefix(5) == decays.suffix(5))
     #expect(Set(decays).count == 5 && decays.allSatisfy((0.001...1).contains))
-    let epochs = Set(trials.suffix(5).map(\.arm.epochs))
+    let epochs = Set(trials.suffix(5).map(\.settings.epochs))
     #expect(epochs.count > 1 && epochs.allSatisfy((2...9).contains))
     let experiment = sampled.experiments[0]
     #expect(experiment.arms[0].isMatched(with: experiment.arms[1]))
@@ -94,7 +94,7 @@ struct SweepTests {
   func `arm that also samples a weight has the learning rates of the baseline`(sampler: String) throws {
     let arms = "[{name: a}, {name: b, mitigation: {type: energy, weight: {low: 1, high: 9}}}]"
     let sampled = try study("sampler: \(sampler)\nlearning_rate: {low: 1e-4, high: 1e-2}", arms: arms)
-    let rates = sampled.trials().map(\.arm.learningRate)
+    let rates = sampled.trials().map(\.settings.learningRate)
     let experiment = sampled.experiments[0]
     #expect(rates.prefix(3) == rates.suffix(3) && experiment.arms[0].isMatched(with: experiment.arms[1]))
   }
@@ -122,7 +122,7 @@ struct SweepTests {
   @Test func `adam in a list of optimizers gets no weight decay`() throws {
     let swept = try study("optimizer: [adam, sgd]\nweight_decay: [0.1, 0.2]")
     #expect(names(swept) == ["a-adam", "a-sgd-weight_decay_0.1", "a-sgd-weight_decay_0.2"])
-    #expect(swept.experiments[0].arms.map(\.weightDecay) == [0, 0.1, 0.2])
+    #expect(swept.experiments[0].arms.map(\.settings.weightDecay) == [0, 0.1, 0.2])
   }
 
   @Test func `linear probe in a list of optimizers gets no settings of steps`() throws {

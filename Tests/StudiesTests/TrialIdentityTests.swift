@@ -85,9 +85,9 @@ import TrialTestKit
     ]
     // The placeholders would depend on a sampler.
     let found = try identity(search) { trial in
-      trial.arm.optimizer = .sgd
-      trial.arm.learningRate = 0.5
-      trial.arm.batchSize = 8
+      trial.settings.optimizer = .sgd
+      trial.settings.learningRate = 0.5
+      trial.settings.batchSize = 8
     }
     #expect(found.prefix(16) == "8974da5d8f628f16")
   }
@@ -99,10 +99,10 @@ import TrialTestKit
       """
     let configuration = try JSONDecoder().decode(TransformerConfiguration.self, from: Data(json.utf8))
     let found = try identity { trial in
-      trial.arm.model = .transformer(name: "small", configuration)
-      trial.arm.weights = WeightsFile(path: "/anywhere", digest: "00")
-      trial.arm.globalPool = .token
-      trial.arm.refit = true
+      trial.settings.model = .transformer(name: "small", configuration)
+      trial.settings.weights = WeightsFile(path: "/anywhere", digest: "00")
+      trial.settings.globalPool = .token
+      trial.settings.refit = true
       trial.experiment.usedPrecision = .int16
       trial.instructionSet = .avx2
     }
@@ -121,7 +121,7 @@ import TrialTestKit
           "weight: 0.5", with: "weight: \(weight)")
       let trials = try trials(text)
       return Dictionary(
-        uniqueKeysWithValues: trials.map { ("\($0.experiment.name) \($0.arm.name) \($0.replicate)", $0.identity) })
+        uniqueKeysWithValues: trials.map { ("\($0.experiment.name) \($0.armName) \($0.replicate)", $0.identity) })
     }
 
     let few = try identities(3)

@@ -41,14 +41,14 @@ struct TrialValidationTests {
     var trial = try Self.trial()
     let layers = ["global average", "conv 1x1x4", "dense 4"]
     let withoutMaps = try Network.sequential("flat", inputShape: [128, 128, 1], layers: layers)
-    trial.arm.model = .described(Network.Description(withoutMaps))
-    trial.arm.mitigation?.type = try #require(MitigationKind(rawValue: "region_pooling"))
+    trial.settings.model = .described(Network.Description(withoutMaps))
+    trial.settings.mitigation?.type = try #require(MitigationKind(rawValue: "region_pooling"))
     #expect(trial.rejectionReason?.hasPrefix("`region_pooling` does not support layer") == true)
   }
 
   @Test func `integer settings are reported as integers`() throws {
     var trial = try Self.trial()
-    trial.arm.epochs = 0
+    trial.settings.epochs = 0
     #expect(trial.rejectionReason == "epochs: expected a number from 1 to 10000, found 0")
   }
 
@@ -62,45 +62,45 @@ struct TrialValidationTests {
     ("images.training", { $0.experiment.images.training = -1 }),
     ("images.training", { $0.experiment.images.training = 0 }),
     ("images.training", { $0.experiment.images.training = .max }), ("images.test", { $0.experiment.images.test = 0 }),
-    ("images.validation", { $0.experiment.images.validation = .min }), ("epochs", { $0.arm.epochs = 0 }),
-    ("epochs", { $0.arm.epochs = .max }), ("batch_size", { $0.arm.batchSize = 0 }),
-    ("batch_size", { $0.arm.batchSize = 65 }),
-    ("batch_size", { $0.arm.batchSize = -5 }), ("learning_rate", { $0.arm.learningRate = -1 }),
-    ("learning_rate", { $0.arm.learningRate = .nan }), ("learning_rate", { $0.arm.learningRate = .infinity }),
-    ("lr_schedule.warmup_ratio", { $0.arm.learningRateSchedule.warmupRatio = 2 }),
-    ("lr_schedule.warmup_ratio", { $0.arm.learningRateSchedule.warmupRatio = .nan }),
-    ("mitigation", { $0.arm.mitigation?.targetLayers = ["conv9"] }),
-    ("mitigation", { $0.arm.mitigation?.targetLayers = ["conv5", "conv5"] }),
+    ("images.validation", { $0.experiment.images.validation = .min }), ("epochs", { $0.settings.epochs = 0 }),
+    ("epochs", { $0.settings.epochs = .max }), ("batch_size", { $0.settings.batchSize = 0 }),
+    ("batch_size", { $0.settings.batchSize = 65 }),
+    ("batch_size", { $0.settings.batchSize = -5 }), ("learning_rate", { $0.settings.learningRate = -1 }),
+    ("learning_rate", { $0.settings.learningRate = .nan }), ("learning_rate", { $0.settings.learningRate = .infinity }),
+    ("lr_schedule.warmup_ratio", { $0.settings.learningRateSchedule.warmupRatio = 2 }),
+    ("lr_schedule.warmup_ratio", { $0.settings.learningRateSchedule.warmupRatio = .nan }),
+    ("mitigation", { $0.settings.mitigation?.targetLayers = ["conv9"] }),
+    ("mitigation", { $0.settings.mitigation?.targetLayers = ["conv5", "conv5"] }),
     (
       "mitigation",
       {
-        $0.arm.model = .vgg16
-        $0.arm.mitigation?.targetLayers = ["conv5"]
+        $0.settings.model = .vgg16
+        $0.settings.mitigation?.targetLayers = ["conv5"]
       }
     ),
-    ("trainable_layers", { $0.arm.trainableLayers = .from("layer4") }),
-    ("lr_multipliers", { $0.arm.learningRateMultipliers = [.init(layers: .from(""), factor: 1)] }),
-    ("lr_multipliers", { $0.arm.learningRateMultipliers = [.init(layers: .all, factor: .infinity)] }),
-    ("preprocessing", { $0.arm.inputNormalization = .imagenet }),
-    ("preprocessing", { $0.arm.inputNormalization = .init(mean: [], standardDeviation: [1]) }),
-    ("preprocessing", { $0.arm.inputNormalization = .init(mean: [0], standardDeviation: [0]) }),
-    ("ema_decay", { $0.arm.averageDecay = .nan }),
-    ("max_grad_norm", { $0.arm.maxGradientNorm = -1 }),
+    ("trainable_layers", { $0.settings.trainableLayers = .from("layer4") }),
+    ("lr_multipliers", { $0.settings.learningRateMultipliers = [.init(layers: .from(""), factor: 1)] }),
+    ("lr_multipliers", { $0.settings.learningRateMultipliers = [.init(layers: .all, factor: .infinity)] }),
+    ("preprocessing", { $0.settings.inputNormalization = .imagenet }),
+    ("preprocessing", { $0.settings.inputNormalization = .init(mean: [], standardDeviation: [1]) }),
+    ("preprocessing", { $0.settings.inputNormalization = .init(mean: [0], standardDeviation: [0]) }),
+    ("ema_decay", { $0.settings.averageDecay = .nan }),
+    ("max_grad_norm", { $0.settings.maxGradientNorm = -1 }),
     (
       "weight_decay",
       {
-        $0.arm.optimizer = .adamw
-        $0.arm.weightDecay = -1
+        $0.settings.optimizer = .adamw
+        $0.settings.weightDecay = -1
       }
     ),
-    ("label_smoothing", { $0.arm.labelSmoothing = 2 }),
+    ("label_smoothing", { $0.settings.labelSmoothing = 2 }),
     ("slow_method_images", { $0.experiment.evaluation.slowMethodImages = .max }),
-    ("mitigation.mask_fraction", { $0.arm.mitigation?.maskFraction = .nan }),
-    ("mitigation.delay_epochs", { $0.arm.mitigation?.delayEpochs = -1 }),
-    ("fill", { $0.arm.mitigation?.type = .backgroundExchange }),
-    ("class_weights", { $0.arm.classWeights = .values([1, 2]) }),
-    ("class_weights", { $0.arm.classWeights = .values([1, 2, .nan, 4]) }),
-    ("mitigation.weight", { $0.arm.mitigation?.weight = -.infinity }), ("number", { $0.number = -1 }),
+    ("mitigation.mask_fraction", { $0.settings.mitigation?.maskFraction = .nan }),
+    ("mitigation.delay_epochs", { $0.settings.mitigation?.delayEpochs = -1 }),
+    ("fill", { $0.settings.mitigation?.type = .backgroundExchange }),
+    ("class_weights", { $0.settings.classWeights = .values([1, 2]) }),
+    ("class_weights", { $0.settings.classWeights = .values([1, 2, .nan, 4]) }),
+    ("mitigation.weight", { $0.settings.mitigation?.weight = -.infinity }), ("number", { $0.number = -1 }),
     ("replicate", { $0.replicate = .max }),
   ]
 

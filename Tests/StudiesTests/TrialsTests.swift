@@ -21,14 +21,14 @@ import TrialTestKit
     for trial in trials {
       #expect(trial.experiment.arms.isEmpty)
     }
-    #expect(trials[4].arm.name == "b")
+    #expect(trials[4].armName == "b")
     #expect(trials[6].experiment.name == "two")
   }
 
   @Test func `equal replicates of matched arms have the same seeds and learning rate`() throws {
     let trials = try study().trials()
     for (a, b) in zip(trials[0..<3], trials[3..<6]) {
-      #expect(a.arm.learningRate == b.arm.learningRate)
+      #expect(a.settings.learningRate == b.settings.learningRate)
       #expect(a.seed == b.seed)
       #expect(a.imageSeed == b.imageSeed)
     }
@@ -38,12 +38,12 @@ import TrialTestKit
     let trials = try study().trials()
     let distinct = Array(trials[0..<3] + trials[6..<9])
     #expect(Set(distinct.map(\.seed)).count == 6)
-    #expect(Set(distinct.map(\.arm.learningRate)).count == 6)
+    #expect(Set(distinct.map(\.settings.learningRate)).count == 6)
     #expect(Set(trials.map(\.imageSeed)).count == 2)
     #expect(Set(trials.map(\.seed)).isDisjoint(with: trials.map(\.imageSeed)))
     let other = try study(by: "seed: 8").trials()
     #expect(Set(trials.map(\.seed)).isDisjoint(with: other.map(\.seed)))
-    #expect(Set(trials.map(\.arm.learningRate)).isDisjoint(with: other.map(\.arm.learningRate)))
+    #expect(Set(trials.map(\.settings.learningRate)).isDisjoint(with: other.map(\.settings.learningRate)))
   }
 
   @Test func `more trials and experiments do not change existing trials`() throws {
@@ -54,12 +54,12 @@ import TrialTestKit
     for trial in few.trials() {
       let same = try #require(
         trials.first {
-          $0.experiment.name == trial.experiment.name && $0.arm.name == trial.arm.name
+          $0.experiment.name == trial.experiment.name && $0.armName == trial.armName
             && $0.replicate == trial.replicate
         })
       #expect(same.seed == trial.seed)
       #expect(same.imageSeed == trial.imageSeed)
-      #expect(same.arm.learningRate == trial.arm.learningRate)
+      #expect(same.settings.learningRate == trial.settings.learningRate)
     }
     #expect(trials.last?.id == "one-b-119")
     #expect(trials.first?.id == "two-a-000")
@@ -68,7 +68,7 @@ import TrialTestKit
   @Test func `random learning rates are log-uniform`() throws {
     var study = try study()
     study.experiments[0].trialsPerArm = 4000
-    let rates = study.trials().prefix(4000).map(\.arm.learningRate)
+    let rates = study.trials().prefix(4000).map(\.settings.learningRate)
     #expect(rates.allSatisfy { (1e-4...1e-2).contains($0) })
     // The quantiles 0.1, 0.5 and 0.9 of a log-uniform distribution; 5 standard errors are below 0.04.
     for (threshold, fraction) in [(1.584893e-4, 0.1), (1e-3, 0.5), (6.309573e-3, 0.9)] {
@@ -79,7 +79,7 @@ import TrialTestKit
 
   @Test func `trials with a fixed learning rate differ only by their seeds`() throws {
     let trials = try study(replacing: "{low: 1e-4, high: 1e-2}", by: "0.001").trials()
-    #expect(trials.allSatisfy { $0.arm.learningRate == 0.001 })
+    #expect(trials.allSatisfy { $0.settings.learningRate == 0.001 })
     #expect(Set(trials.prefix(3).map(\.seed)).count == 3)
     #expect(trials[0].seed == trials[3].seed && trials[0].arm.isMatched(with: trials[3].arm))
   }
@@ -90,15 +90,15 @@ import TrialTestKit
       replacing: "- name: b", by: "- name: b\n        learning_rate: {low: 1e-6, high: 1e-4}"
     ).trials()
     for (a, b) in zip(trials[0..<3], trials[3..<6]) {
-      #expect((1e-4...1e-2).contains(a.arm.learningRate))
-      #expect(abs(b.arm.learningRate / a.arm.learningRate - 0.01) < 1e-6)
+      #expect((1e-4...1e-2).contains(a.settings.learningRate))
+      #expect(abs(b.settings.learningRate / a.settings.learningRate - 0.01) < 1e-6)
     }
-    #expect(trials[6...].allSatisfy { (1e-4...1e-2).contains($0.arm.learningRate) })
+    #expect(trials[6...].allSatisfy { (1e-4...1e-2).contains($0.settings.learningRate) })
   }
 
   @Test func `range of one value gives that value`() throws {
     let study = try study(replacing: "low: 1e-4, high: 1e-2", by: "low: 3e-4, high: 3e-4")
-    #expect(study.trials().allSatisfy { $0.arm.learningRate == 3e-4 })
+    #expect(study.trials().allSatisfy { $0.settings.learningRate == 3e-4 })
   }
 }
 

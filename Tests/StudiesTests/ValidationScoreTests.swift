@@ -96,6 +96,6 @@ import TrialResults
     var epochs = SimulatedSweep.epochs([accuracy, 1])
     epochs[0].score = score((0..<40).map { $0 < correctCount }, classes, robust: accuracy)
     epochs[1].score = score(classes.map { _ in true }, classes, robust: 0)
-    #expect(experiment.arms[0].keptEpoch(of: epochs) == kept)
+    #expect(experiment.arms[0].settings.keptEpoch(of: epochs) == kept)
   }
 }

@@ -11,10 +11,9 @@ import TrialResults
 
 extension StudyFile {
   /// Returns the study of a text.
-  /// - Parameter directory: the base of relative paths; `nil` to read no other files.
-  package static func parse(text: String, name: String, directory: URL? = nil) throws -> Study {
-    guard let directory else { return try StudyFile(text: text, name: name).unresolved }
-    return try StudyFile(text: text, name: name, directory: directory).resolved(with: DatasetStore())
+  /// - Parameter directory: the base of relative paths.
+  package static func parse(text: String, name: String, directory: URL = URL(filePath: ".")) throws -> Study {
+    try StudyFile(text: text, name: name, directory: directory).resolved(with: DatasetStore())
   }
 
   /// Returns the resolved study of a file, or a subset of it, and its text.
@@ -68,10 +67,38 @@ extension Arm {
     ArmSetting.all.filter { !hasSame($0, as: other) }.map(\.name)
   }
 
-  /// The mitigation of an arm that has at most one.
+  /// The first of the `alternatives`.
+  package var settings: TrainingSettings {
+    get { alternatives[0] }
+    set { alternatives[0] = newValue }
+  }
+
+  package init(
+    name: String, classificationLoss: ClassificationLossKind = .crossEntropy, mitigations: [MitigationSettings] = [],
+    trainableLayers: TrainableLayers = .all, optimizer: OptimizerKind = .adam, learningRate: Double,
+    learningRateSchedule: LearningRateSchedule = .constant, epochs: Int, batchSize: Int
+  ) {
+    let settings = TrainingSettings(
+      classificationLoss: classificationLoss, mitigations: mitigations, trainableLayers: trainableLayers,
+      optimizer: optimizer, learningRate: learningRate, learningRateSchedule: learningRateSchedule, epochs: epochs,
+      batchSize: batchSize)
+    self.init(name: name, alternatives: [settings])
+  }
+}
+
+extension Trial {
+  /// An arm of which this is the only trial.
+  package var arm: Arm {
+    get { Arm(name: armName, search: search, alternatives: [settings]) }
+    set { (armName, search, settings) = (newValue.name, newValue.search, newValue.settings) }
+  }
+}
+
+extension TrainingSettings {
+  /// The mitigation, if there is at most one.
   package var mitigation: MitigationSettings? {
     get {
-      precondition(mitigations.count <= 1, "arm \(name) has several mitigations")
+      precondition(mitigations.count <= 1, "there are several mitigations")
       return mitigations.first
     }
     set { mitigations = newValue.map { [$0] } ?? [] }

@@ -248,9 +248,9 @@ import TrialTestKit
     func loss(_ fill: RegionFill) throws -> Double {
       var trial = TrainingSamples.trial()
       trial.experiment.images = ImageCounts(training: 12, validation: 12, test: 12)
-      trial.arm.epochs = 1
-      trial.arm.mitigation = MitigationSettings(.backgroundExchange)
-      trial.arm.mitigation?.fill = fill
+      trial.settings.epochs = 1
+      trial.settings.mitigation = MitigationSettings(.backgroundExchange)
+      trial.settings.mitigation?.fill = fill
       let directory = try TrialDirectory()
       let images = ImageSets(training: set, validation: set, test: set)
       let result = try TrialTrainer(trial: trial, images: TrialImages(images), directory: directory.url).run()
@@ -266,12 +266,12 @@ import TrialTestKit
       var trial = TrainingSamples.trial()
       trial.experiment.source = .synthetic(.corner, shortcutStrength: nil)
       trial.experiment.images = ImageCounts(training: 480, validation: 40, test: 40)
-      trial.arm.epochs = 1
-      trial.arm.batchSize = 4
-      trial.arm.mitigation = heatmap
-      trial.arm.learningRate = 1e-3
-      trial.arm.classificationLoss = .crossEntropy
-      trial.arm.optimizer = .adam
+      trial.settings.epochs = 1
+      trial.settings.batchSize = 4
+      trial.settings.mitigation = heatmap
+      trial.settings.learningRate = 1e-3
+      trial.settings.classificationLoss = .crossEntropy
+      trial.settings.optimizer = .adam
       let directory = FileManager.default.temporaryDirectory.appending(path: "heatsweep-\(UUID().uuidString)")
       try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
       defer { try? FileManager.default.removeItem(at: directory) }
@@ -294,7 +294,7 @@ import TrialTestKit
   private func term(_ text: String) throws -> MitigationSettings? {
     let study = try StudyFile.parse(
       text: StudySamples.valid(replacing: "{type: energy, weight: 0.5}", by: text), name: "study.yaml")
-    return study.experiments[0].arms[1].mitigation
+    return study.experiments[0].arms[1].settings.mitigation
   }
 
   @Test func `unset fields have the defaults of the literature`() throws {

@@ -122,10 +122,11 @@ import Training
       "mitigation: {type: cam_variance, weight: \(weight)}",
       settings: "sampler: bayesian"
     ).trials()
-    #expect(trials.allSatisfy { $0.arm.isLinearProbe && $0.rejectionReason == nil && $0.arm.mitigatesOnlyLogits })
-    #expect(Set(trials.map(\.arm.mitigationWeight)).count == count)
+    #expect(
+      trials.allSatisfy { $0.settings.isLinearProbe && $0.rejectionReason == nil && $0.settings.mitigatesOnlyLogits })
+    #expect(Set(trials.map(\.settings.mitigationWeight)).count == count)
     #expect(trials.count == (weight.hasPrefix("{") ? 5 : count))
-    #expect(trials[0].arm.isAdaptive == weight.hasPrefix("{"))
+    #expect(trials[0].search.isAdaptive == weight.hasPrefix("{"))
   }
 
   @Test(arguments: [

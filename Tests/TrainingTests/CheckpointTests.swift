@@ -88,7 +88,7 @@ import TrialTestKit
     expectRefused("another key", because: "it belongs to another trial, one-plain-01", #_sourceLocation)
     // A trial of the same name with other settings.
     var same = trial
-    same.arm.learningRate *= 2
+    same.settings.learningRate *= 2
     try Checkpoint(url: file).save(state, of: same)
     expectRefused("another rate", because: "it belongs to another trial", #_sourceLocation)
   }
@@ -278,10 +278,10 @@ import TrialTestKit
   @Test func `checkpoints of a ResNet-18 are more than ten epochs of 11 seconds apart`() {
     var trial = TrainingSamples.trial(TrainingSamples.light())
     #expect(Checkpoint.interval(for: trial) == .seconds(30))
-    trial.arm.model = .named("resnet18")
+    trial.settings.model = .named("resnet18")
     #expect((.seconds(260)...Duration.seconds(280)).contains(Checkpoint.interval(for: trial)))
-    trial.arm.model = .named("resnet50")
-    trial.arm.averageDecay = 0.9
+    trial.settings.model = .named("resnet50")
+    trial.settings.averageDecay = 0.9
     #expect(Checkpoint.interval(for: trial) == .seconds(600))
   }
 

@@ -13,9 +13,9 @@ import TrialTestKit
   /// Returns the pixels and the masks of each batch of an epoch, from a new loader.
   private func batches(threads: Int, mask: MaskKind, epoch: Int = 0, from first: Int = 0) throws -> [[Float]] {
     var trial = TrainingSamples.trial(TrainingSamples.arm(batch: 2))
-    trial.arm.augmentation = Augmentation(flips: [.horizontal], shift: 0.1, rotation: 10, noise: 0.1)
-    trial.arm.mitigations = [MitigationSettings(.energy), MitigationSettings(.backgroundExchange)]
-    trial.arm.mitigations[0].mask = mask
+    trial.settings.augmentation = Augmentation(flips: [.horizontal], shift: 0.1, rotation: 10, noise: 0.1)
+    trial.settings.mitigations = [MitigationSettings(.energy), MitigationSettings(.backgroundExchange)]
+    trial.settings.mitigations[0].mask = mask
     let images = TrainingSamples.images
     let network = trial.networkForTraining
     let geometry = try #require(network.mapGeometry(ofLayer: network.attributionLayers[0]))

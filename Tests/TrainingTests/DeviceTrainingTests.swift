@@ -20,7 +20,7 @@ struct DeviceTrainingTests {
   /// Without a mitigation, with a heatmap loss, and with counterexamples and augmentation, which change the images.
   private static let arms: [Arm] = {
     var counterexamples = TrainingSamples.arm("counterexamples")
-    counterexamples.mitigation = MitigationSettings(.backgroundExchange)
+    counterexamples.settings.mitigation = MitigationSettings(.backgroundExchange)
     return [TrainingSamples.arm(), TrainingSamples.arm("heatmap", hasHeatmap: true), counterexamples]
   }()
 
@@ -28,7 +28,7 @@ struct DeviceTrainingTests {
   private static let otherArms: [Arm] = {
     let mitigated = MitigationKind.allCases.map { kind in
       var arm = TrainingSamples.arm(kind.rawValue, epochs: 1, batch: 4)
-      arm.mitigation = MitigationSettings(
+      arm.settings.mitigation = MitigationSettings(
         type: kind, method: .hirescam, targetClass: .trueClass, weight: 0.5,
         fill: kind == .backgroundExchange ? .noise : nil)
       return arm
@@ -36,7 +36,7 @@ struct DeviceTrainingTests {
     return mitigated
       + ClassificationLossKind.allCases.map { loss in
         var arm = TrainingSamples.arm(loss.rawValue, epochs: 1, batch: 4)
-        arm.classificationLoss = loss
+        arm.settings.classificationLoss = loss
         return arm
       }
   }()
@@ -48,7 +48,7 @@ struct DeviceTrainingTests {
       trial.experiment.evaluation = EvaluationPlan(methods: [], slowMethodImages: 0)
       trial.experiment.evaluation.skipsRobustness = true
     }
-    trial.arm.augmentation = Augmentation(flips: [.horizontal], shift: 0.1, rotation: 10)
+    trial.settings.augmentation = Augmentation(flips: [.horizontal], shift: 0.1, rotation: 10)
     return trial
   }
 
@@ -108,7 +108,7 @@ struct DeviceTrainingTests {
   @Test func `interrupted trial gives the same result as an uninterrupted one`() throws {
     let device = try #require(try TestDevice.torch())
     var trial = trial(Self.arms[2])
-    trial.arm.augmentation.noise = 0.1
+    trial.settings.augmentation.noise = 0.1
     let undisturbed = try TrialDirectory()
     let disturbed = try TrialDirectory()
     let expected = try train(trial, in: undisturbed, on: device)
@@ -163,7 +163,7 @@ struct DeviceTrainingTests {
   {
     let gpu = try SimulatedGPU()
     var arm = TrainingSamples.light(TrainingSamples.arm(trainedLayers: layers, epochs: 1))
-    arm.mitigations = [MitigationSettings(layers == .head ? .regionEnsemble : .energy)]
+    arm.settings.mitigations = [MitigationSettings(layers == .head ? .regionEnsemble : .energy)]
     var trial = TrainingSamples.trial(arm, weights: WeightsFile(path: "shared", digest: ""))
     trial.experiment.images = ImageCounts(training: 8, validation: 4, test: 4)
     let initial = trial.baseNetwork.initialParameters(seed: 5)
@@ -221,9 +221,9 @@ struct DeviceTrainingTests {
     let gpu = try SimulatedGPU()
     let directory = try TrialDirectory()
     var arm = TrainingSamples.arm(hasHeatmap: budget.hasHeatmap, epochs: 1, batch: 4)
-    arm.optimizer = optimizer
-    arm.maxGradientNorm = 0.1
-    arm.averageDecay = 0.9
+    arm.settings.optimizer = optimizer
+    arm.settings.maxGradientNorm = 0.1
+    arm.settings.averageDecay = 0.9
     var trainer = TrialTrainer(
       trial: TrainingSamples.trial(arm), images: TrainingSamples.images, directory: directory.url)
     trainer.usesMixedPrecision = true
@@ -259,7 +259,7 @@ struct DeviceTrainingTests {
       #expect(difference > 0 && difference < 0.05)
       #expect(abs(epoch.validationLoss - expected.validationLoss) < 0.05 * expected.validationLoss)
     }
-    #expect(mixed.epochs.count == arm.epochs)
+    #expect(mixed.epochs.count == arm.settings.epochs)
   }
 
   @Test(.needsSimulatedGPU, arguments: [(0, 20), (1 << 28, 20), (1 << 30, 40), (1 << 37, 320)])

@@ -11,9 +11,9 @@ import TrialTestKit
 @Suite struct EpochSelectionTests {
   private func arm(patience: Int? = nil, keep: CheckpointSelection = .last, delayEpochs: Int? = nil) -> Arm {
     var arm = TrainingSamples.arm(hasHeatmap: delayEpochs != nil, epochs: 6)
-    arm.patience = patience
-    arm.keep = keep
-    arm.mitigation?.delayEpochs = delayEpochs ?? 0
+    arm.settings.patience = patience
+    arm.settings.keep = keep
+    arm.settings.mitigation?.delayEpochs = delayEpochs ?? 0
     return arm
   }
 
@@ -28,8 +28,8 @@ import TrialTestKit
   }
 
   @Test func `training without patience has all epochs`() {
-    #expect(!arm().isComplete(after: epochs([0.9, 0.5, 0.5, 0.5, 0.5])))
-    #expect(arm().isComplete(after: epochs([0.9, 0.5, 0.5, 0.5, 0.5, 0.5])))
+    #expect(!arm().settings.isComplete(after: epochs([0.9, 0.5, 0.5, 0.5, 0.5])))
+    #expect(arm().settings.isComplete(after: epochs([0.9, 0.5, 0.5, 0.5, 0.5, 0.5])))
   }
 
   @Test(arguments: [
@@ -37,37 +37,37 @@ import TrialTestKit
     ([0.5, 0.4, 0.6, 0.6, 0.6], true),
   ])
   func `training ends after two epochs without a higher accuracy`(accuracies: [Double], isComplete: Bool) {
-    #expect(arm(patience: 2).isComplete(after: epochs(accuracies)) == isComplete)
+    #expect(arm(patience: 2).settings.isComplete(after: epochs(accuracies)) == isComplete)
   }
 
   @Test func `epochs of the warm-up do not count for the patience`() {
     var arm = arm(patience: 2)
-    arm.learningRateSchedule.warmupRatio = 0.4
-    #expect(!arm.isComplete(after: epochs([0.5, 0.5, 0.5, 0.5])))
-    #expect(arm.isComplete(after: epochs([0.5, 0.5, 0.5, 0.5, 0.5])))
+    arm.settings.learningRateSchedule.warmupRatio = 0.4
+    #expect(!arm.settings.isComplete(after: epochs([0.5, 0.5, 0.5, 0.5])))
+    #expect(arm.settings.isComplete(after: epochs([0.5, 0.5, 0.5, 0.5, 0.5])))
   }
 
   /// The validation images may have the same shortcut as the training images.
   @Test func `robust accuracy counts if it is known`() {
     let results = epochs([0.7, 0.8, 0.9], robust: [0.6, 0.4, 0.2])
-    #expect(arm(patience: 2).isComplete(after: results))
-    #expect(arm(keep: .best).keptEpoch(of: results) == 0)
-    #expect(arm(keep: .best).keptEpoch(of: epochs([0.7, 0.8, 0.9])) == 2)
+    #expect(arm(patience: 2).settings.isComplete(after: results))
+    #expect(arm(keep: .best).settings.keptEpoch(of: results) == 0)
+    #expect(arm(keep: .best).settings.keptEpoch(of: epochs([0.7, 0.8, 0.9])) == 2)
   }
 
   @Test func `best epoch is the first of the most accurate ones with the lowest loss`() {
-    #expect(arm(keep: .best).keptEpoch(of: epochs([0.5, 0.9, 0.9, 0.9, 0.8], losses: [1, 3, 2, 2, 0])) == 2)
-    #expect(arm(keep: .last).keptEpoch(of: epochs([0.9, 0.5])) == 1)
-    #expect(arm(keep: .best).keptEpoch(of: []) == nil)
+    #expect(arm(keep: .best).settings.keptEpoch(of: epochs([0.5, 0.9, 0.9, 0.9, 0.8], losses: [1, 3, 2, 2, 0])) == 2)
+    #expect(arm(keep: .last).settings.keptEpoch(of: epochs([0.9, 0.5])) == 1)
+    #expect(arm(keep: .best).settings.keptEpoch(of: []) == nil)
   }
 
   @Test func `epochs before the mitigation begins are not compared`() {
     let arm = arm(patience: 1, keep: .best, delayEpochs: 2)
-    #expect(!arm.isComplete(after: epochs([0.9, 0.5, 0.6])))
-    #expect(arm.isComplete(after: epochs([0.9, 0.5, 0.6, 0.6])))
-    #expect(arm.keptEpoch(of: epochs([0.9, 0.5, 0.6, 0.6])) == 2)
+    #expect(!arm.settings.isComplete(after: epochs([0.9, 0.5, 0.6])))
+    #expect(arm.settings.isComplete(after: epochs([0.9, 0.5, 0.6, 0.6])))
+    #expect(arm.settings.keptEpoch(of: epochs([0.9, 0.5, 0.6, 0.6])) == 2)
     // The mitigation has not begun.
-    #expect(arm.keptEpoch(of: epochs([0.9, 0.5])) == 1)
+    #expect(arm.settings.keptEpoch(of: epochs([0.9, 0.5])) == 1)
   }
 
   @Test func `study file sets patience and epoch to keep, and an arm overrides them`() throws {
@@ -75,7 +75,7 @@ import TrialTestKit
       .replacing(
         "      - name: b\n", with: "      - name: b\n        patience: none\n        keep: last\n")
     let arms = try StudyFile.parse(text: text, name: "study.yaml").experiments[0].arms
-    #expect(arms.map(\.patience) == [3, nil] && arms.map(\.keep) == [.best, .last])
+    #expect(arms.map(\.settings.patience) == [3, nil] && arms.map(\.settings.keep) == [.best, .last])
     let error = StudySamples.failure(StudySamples.valid(replacing: "epochs: 2", by: "epochs: 2\nkeep: bets"))
     #expect(error?.contains("did you mean `best`") == true, "\(error ?? "")")
   }
@@ -98,9 +98,9 @@ import TrialTestKit
     -> Trial
   {
     var arm = TrainingSamples.arm(trainedLayers: layers, epochs: epochs)
-    arm.keep = keep
-    arm.patience = patience
-    arm.learningRate = 3e-3
+    arm.settings.keep = keep
+    arm.settings.patience = patience
+    arm.settings.learningRate = 3e-3
     return TrainingSamples.trial(arm)
   }
 
@@ -124,9 +124,9 @@ import TrialTestKit
     let undisturbed = try TrialDirectory()
     let trial = trial(patience: 1, epochs: 12)
     let result = try undisturbed.train(trial)
-    #expect(result.epochs.count < 12 && trial.arm.isComplete(after: result.epochs))
-    #expect(!trial.arm.isComplete(after: result.epochs.dropLast()))
-    #expect(result.testedEpoch == trial.arm.keptEpoch(of: result.epochs).map { $0 + 1 })
+    #expect(result.epochs.count < 12 && trial.settings.isComplete(after: result.epochs))
+    #expect(!trial.settings.isComplete(after: result.epochs.dropLast()))
+    #expect(result.testedEpoch == trial.settings.keptEpoch(of: result.epochs).map { $0 + 1 })
     let disturbed = try TrialDirectory()
     // One step at a time, with a checkpoint after each.
     for _ in 0..<result.epochs.count * TrainingSamples.stepsPerEpoch - 1 {

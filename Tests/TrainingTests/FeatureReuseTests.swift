@@ -141,7 +141,7 @@ import TrialTestKit
     var settings = MitigationSettings(.backgroundExchange)
     settings.weight = fraction
     var arm = TrainingSamples.arm(trainedLayers: .head)
-    arm.mitigation = settings
+    arm.settings.mitigation = settings
     var batchCount = 0
     let features = try cache.featuresOfChangedImages(
       for: TrainingSamples.trial(arm, weights: WeightsFile(path: "shared", digest: "")),

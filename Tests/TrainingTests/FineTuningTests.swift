@@ -15,11 +15,11 @@ import TrialTestKit
   /// An arm with all settings.
   private static let arm = {
     var arm = TrainingSamples.arm("tuned", optimizer: .adamw, trainedLayers: .from("conv4"))
-    arm.weightDecay = 0.05
-    arm.labelSmoothing = 0.1
-    arm.averageDecay = 0.9
-    arm.maxGradientNorm = 0.5
-    arm.learningRateMultipliers = [
+    arm.settings.weightDecay = 0.05
+    arm.settings.labelSmoothing = 0.1
+    arm.settings.averageDecay = 0.9
+    arm.settings.maxGradientNorm = 0.5
+    arm.settings.learningRateMultipliers = [
       LearningRateMultiplier(layers: .head, factor: 1), LearningRateMultiplier(layers: .all, factor: 0.1),
     ]
     return arm
@@ -40,14 +40,18 @@ import TrialTestKit
       max_grad_norm: 0.5
       lr_multipliers: {head: 1, all: 0.1}
       """)[0]
-    #expect(arm.trainableLayers == .from("conv4") && arm.optimizer == .adamw && arm.weightDecay == 0.05)
-    #expect(arm.labelSmoothing == 0.1 && arm.averageDecay == 0.9 && arm.maxGradientNorm == 0.5)
-    #expect(arm.learningRateMultipliers == Self.arm.learningRateMultipliers)
+    #expect(
+      arm.settings.trainableLayers == .from("conv4") && arm.settings.optimizer == .adamw
+        && arm.settings.weightDecay == 0.05)
+    #expect(
+      arm.settings.labelSmoothing == 0.1 && arm.settings.averageDecay == 0.9 && arm.settings.maxGradientNorm == 0.5)
+    #expect(arm.settings.learningRateMultipliers == Self.arm.settings.learningRateMultipliers)
     let plain = try arms("optimizer: adamw\nlabel_smoothing: 0\nema_decay: 0\nmax_grad_norm: 0")[0]
     // PyTorch's default.
-    #expect(plain.weightDecay == 0.01)
-    #expect(plain.labelSmoothing == 0 && plain.averageDecay == 0 && plain.maxGradientNorm == 0)
-    #expect(try arms("optimizer: sgd")[0].weightDecay == 0)
+    #expect(plain.settings.weightDecay == 0.01)
+    #expect(
+      plain.settings.labelSmoothing == 0 && plain.settings.averageDecay == 0 && plain.settings.maxGradientNorm == 0)
+    #expect(try arms("optimizer: sgd")[0].settings.weightDecay == 0)
   }
 
   @Test func `settings that a study leaves out have defaults`() throws {
@@ -64,11 +68,11 @@ import TrialTestKit
     }
 
     let scratch = try arm("model: compact")
-    #expect(scratch.epochs == 20 && scratch.batchSize == 8 && scratch.learningRate == 1e-3)
-    #expect(scratch.learningRateSchedule.decay == .linear)
+    #expect(scratch.settings.epochs == 20 && scratch.settings.batchSize == 8 && scratch.settings.learningRate == 1e-3)
+    #expect(scratch.settings.learningRateSchedule.decay == .linear)
     let head = try arm("model: resnet18\nweights: timm/resnet18.a1_in1k\ntrainable_layers: head")
     let tuned = try arm("model: resnet18\nweights: timm/resnet18.a1_in1k")
-    #expect(head.optimizer == .lbfgs && tuned.epochs < scratch.epochs)
+    #expect(head.settings.optimizer == .lbfgs && tuned.settings.epochs < scratch.settings.epochs)
   }
 
   @Test(arguments: [
@@ -138,7 +142,7 @@ import TrialTestKit
     let result = try TrialDirectory().train(stored, pretrained: weights, features: sandbox.cache())
     #expect(sandbox.files().count == 2 && result.divergence == nil)
     // This noise is too weak to change a pixel.
-    stored.arm.augmentation = Augmentation(noise: 1e-12)
+    stored.settings.augmentation = Augmentation(noise: 1e-12)
     let other = FeatureSandbox()
     let whole = try TrialDirectory().train(stored, pretrained: weights, features: other.cache())
     // Validation and test images are not augmented, and so have stored features.
@@ -151,7 +155,7 @@ import TrialTestKit
   /// Counterexamples change the images, so that features cannot be stored.
   @Test func `head is trained with counterexamples`() throws {
     var arm = TrainingSamples.arm(trainedLayers: .head)
-    arm.mitigation = MitigationSettings(.backgroundExchange)
+    arm.settings.mitigation = MitigationSettings(.backgroundExchange)
     let trial = TrainingSamples.trial(arm)
     #expect(trial.rejectionReason == nil)
     let sandbox = FeatureSandbox()
@@ -163,7 +167,7 @@ import TrialTestKit
   @Test func `learning rates are multiplied by layer`() throws {
     func biases(_ multipliers: [LearningRateMultiplier]) throws -> [String: [Float]] {
       var arm = TrainingSamples.arm(optimizer: .sgd, epochs: 1, batch: 32)
-      arm.learningRateMultipliers = multipliers
+      arm.settings.learningRateMultipliers = multipliers
       let directory = try TrialDirectory()
       try directory.train(TrainingSamples.trial(arm))
       let trained = try Safetensors(data: directory.weights(), name: "weights")
@@ -186,7 +190,7 @@ import TrialTestKit
     var arm = TrainingSamples.arm()
     let last = try TrialDirectory()
     let result = try last.train(TrainingSamples.trial(arm))
-    arm.averageDecay = 0.9
+    arm.settings.averageDecay = 0.9
     let averaged = try TrialDirectory()
     let averagedResult = try averaged.train(TrainingSamples.trial(arm))
     // The training is the same.

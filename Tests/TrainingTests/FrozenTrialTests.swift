@@ -153,9 +153,9 @@ import TrialTestKit
     }
 
     trial.experiment.source = .custom(dataset)
-    trial.arm.refit = true
+    trial.settings.refit = true
     let refit = try weights(trial, sets)
-    trial.arm.refit = false
+    trial.settings.refit = false
     dataset.foldCounts = nil
     trial.experiment.source = .custom(dataset)
     let plain = try weights(trial, sets)
@@ -193,14 +193,14 @@ import TrialTestKit
   @Test func `counterexamples of frozen layers are stored`() throws {
     let sandbox = FeatureSandbox()
     var arm = TrainingSamples.arm(trainedLayers: .head)
-    arm.mitigation = MitigationSettings(.backgroundExchange)
+    arm.settings.mitigation = MitigationSettings(.backgroundExchange)
     let trials = TrainingSamples.trials([arm], weights: Self.file, trials: 2).filter { $0.experiment.name == "one" }
     let results = try trials.map { trial in
       try TrialDirectory().train(trial, pretrained: sharedWeights(), features: sandbox.cache())
     }
     // Four further ones are for the counterexamples.
     #expect(sandbox.files().count == Self.fileCount + 4)
-    arm.mitigation = nil
+    arm.settings.mitigation = nil
     let plain = try TrialDirectory().train(
       TrainingSamples.trial(arm, weights: Self.file), pretrained: sharedWeights(), features: sandbox.cache())
     #expect(plain.epochs[0].trainingLoss != results[0].epochs[0].trainingLoss)

@@ -91,7 +91,7 @@ import TrialTestKit
   func `offsets reach trained networks, linear probes and the threshold`(settings: String) throws {
     let folder = try NoiseFolder()
     let trials = try folder.study(data: "group: marks", settings: settings).trials()
-    #expect(trials[1].arm.isLinearProbe == trials[1].arm.isPretrained)
+    #expect(trials[1].settings.isLinearProbe == trials[1].settings.isPretrained)
     let images = try ImageCache().images(for: trials[0])
     let results = try trials.map { trial in
       let directory = try TrialDirectory()

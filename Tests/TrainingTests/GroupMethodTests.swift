@@ -38,7 +38,7 @@ import TrialTestKit
 
   private func trial(_ kind: MitigationKind?) -> Trial {
     var arm = Arm(name: "a", trainableLayers: .head, learningRate: 3e-3, epochs: 3, batchSize: 16)
-    arm.mitigations = kind.map { [MitigationSettings($0)] } ?? []
+    arm.settings.mitigations = kind.map { [MitigationSettings($0)] } ?? []
     var trial = TrainingSamples.trial()
     trial.arm = arm
     trial.experiment.images = ImageCounts(training: 160, validation: 80, test: 80)

@@ -213,8 +213,8 @@ extension Augmentation {
     let others = Self.cornered(2)
     let counts = ImageCounts(training: 2, validation: 2, test: 2)
     var arm = TrainingSamples.arm(hasHeatmap: true, epochs: 1, batch: 2)
-    arm.mitigation?.type = .energy
-    arm.augmentation = Augmentation(shift: 0.3)
+    arm.settings.mitigation?.type = .energy
+    arm.settings.augmentation = Augmentation(shift: 0.3)
     let experiment = Experiment(
       name: "corners",
       source: .custom(

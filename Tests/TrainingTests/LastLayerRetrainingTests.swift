@@ -45,7 +45,7 @@ import TrialTestKit
   private func train(_ layers: TrainableLayers, _ mitigation: MitigationSettings?) throws -> TrialResult {
     let arm = TrainingSamples.arm(trainedLayers: layers, epochs: 20)
     var trial = TrainingSamples.trial(arm, learningRate: layers == .head ? 1e-2 : 1e-3)
-    trial.arm.mitigation = mitigation
+    trial.settings.mitigation = mitigation
     trial.experiment.images = ImageCounts(training: 48, validation: 24, test: 24)
     trial.experiment.source = .custom(
       CustomDataset(

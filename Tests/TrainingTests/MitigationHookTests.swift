@@ -23,14 +23,15 @@ import TrialTestKit
 
   private static func train(_ mitigations: [MitigationSettings]) throws -> (result: TrialResult, weights: Data) {
     var arm = TrainingSamples.light()
-    arm.mitigations = mitigations
-    arm.lastLayerInit = .uniform
+    arm.settings.mitigations = mitigations
+    arm.settings.lastLayerInit = .uniform
     let directory = try TrialDirectory()
     return (try directory.train(TrainingSamples.trial(arm)), try directory.weights())
   }
 
   @Test func `all mitigations of a list are applied`() throws {
-    let list = try Self.arm("[{type: contrastive}, {type: right_reasons, weight: 0.1}, recommended]").mitigations
+    let list = try Self.arm("[{type: contrastive}, {type: right_reasons, weight: 0.1}, recommended]").settings
+      .mitigations
     #expect(list.map(\.type.name) == ["contrastive", "right_reasons", "background_exchange"])
     let all = try Self.train(list).weights
     for index in list.indices {
@@ -46,14 +47,14 @@ import TrialTestKit
   }
 
   @Test func `norm of a gradient that overflows is left out of the result`() throws {
-    var mitigations = try Self.arm("[{type: energy}]").mitigations
+    var mitigations = try Self.arm("[{type: energy}]").settings.mitigations
     mitigations[0].weight = 1e30
     #expect(try Self.train(mitigations).result.epochs[0].gradientNorms == nil)
   }
 
   @Test func `each loss of a list has its own masks`() throws {
     // With masks of the whole image, the gradient of the second loss is 0.
-    let both = try Self.arm("[{type: energy}, {type: right_reasons, mask: whole}]").mitigations
+    let both = try Self.arm("[{type: energy}, {type: right_reasons, mask: whole}]").settings.mitigations
     let norms = try [both, [both[0]]].map { try #require(Self.train($0).result.epochs[0].gradientNorms).heatmap }
     #expect(norms[1] > 0 && abs(norms[0] / norms[1] - 1) < 1e-4, "\(norms)")
   }
@@ -111,7 +112,7 @@ import TrialTestKit
     func train(_ probe: Probe) throws -> Parameters {
       let kind = MitigationKind(imageEdit: "probe", title: "probe", definition: "", needsMasks: false) { _ in probe }
       var arm = TrainingSamples.arm()
-      arm.mitigations = [MitigationSettings(kind)]
+      arm.settings.mitigations = [MitigationSettings(kind)]
       let trial = TrainingSamples.trial(arm)
       #expect(trial.network.classCount == 5)
       let directory = try TrialDirectory()
@@ -119,7 +120,7 @@ import TrialTestKit
       trainer.delegate = TestDelegate(warn: { Issue.record("\($0)") })
       #expect(try trainer.run().epochs[0].gradientNorms?.heatmap ?? 0 > 0)
       let changedCount = probe.changedCount.load(ordering: .relaxed)
-      #expect(changedCount == arm.epochs * 32)
+      #expect(changedCount == arm.settings.epochs * 32)
       return try trial.network.parameters(contentsOf: directory.url.appending(path: TrialResult.weightsFileName))
     }
 

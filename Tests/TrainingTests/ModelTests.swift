@@ -39,7 +39,7 @@ import TrialTestKit
 
   @Test func `model can be a built-in architecture`() throws {
     let study = try StudyFile.parse(text: text("model: resnet18\ntarget_layers: layer2"), name: "study.yaml")
-    #expect(study.experiments[0].arms[0].model == .named("resnet18"))
+    #expect(study.experiments[0].arms[0].settings.model == .named("resnet18"))
     #expect(study.trials()[0].baseNetwork.attributionLayers == ["layer2"])
     #expect(try StudyFile.parse(text: text(""), name: "study.yaml").trials()[0].baseNetwork.name == "compact")
     #expect(failure("model: resnet19").contains("model: expected `compact`, `vgg16`, `resnet18`"))
@@ -87,7 +87,7 @@ import TrialTestKit
     let rows = (0..<40).map { "\($0).png,\($0 % 2),\($0 < 6 ? "a" : "b")\n" }
     try Data(("image,label,site\n" + rows.joined()).utf8).write(to: folder.directory.url.appending(path: "images.csv"))
     let experiment = try folder.study("", data: "split: {folds: site}").experiments[0]
-    #expect(experiment.arms[0].batchSize == experiment.source.foldCounts?.map(\.training).min())
+    #expect(experiment.arms[0].settings.batchSize == experiment.source.foldCounts?.map(\.training).min())
   }
 
   @Test func `missing masks are not replaced by the folder of the images`() throws {
@@ -149,14 +149,14 @@ import TrialTestKit
     let file = directory.url.appending(path: "study.yaml")
     try Data(text("model: {onnx: network.onnx}").utf8).write(to: file)
     let trial = try StudyFile.load(path: file.path).study.trials()[0]
-    #expect(trial.arm.model.name == "network" && trial.rejectionReason == nil)
+    #expect(trial.settings.model.name == "network" && trial.rejectionReason == nil)
     #expect(trial.baseNetwork.parameterDeclarations.map(\.name) == network.parameterDeclarations.map(\.name))
     let weights = try #require(try WeightsCache().weights(for: trial))
     let start = trial.baseNetwork.initialParameters(seed: 1, pretrained: weights)
     #expect(start.names.allSatisfy { start[$0].array == parameters[$0].array })
     // Reports parse the study without the file.
     let unread = try StudyFile.parse(text: text("model: {onnx: network.onnx}"), name: "study.yaml")
-    #expect(unread.experiments[0].arms[0].model.name == "network")
+    #expect(unread.experiments[0].arms[0].settings.model.name == "network")
     try Data("no model".utf8).write(to: directory.url.appending(path: "network.onnx"))
     let error = #expect(throws: DocumentError.self) { try StudyFile.load(path: file.path) }
     #expect(error?.description.contains("model: the model does not fit images of 105 x 135 pixels: ") == true)
@@ -165,10 +165,10 @@ import TrialTestKit
   /// Trials may come from another machine.
   @Test func `trial with an invalid model is rejected`() throws {
     var trial = try StudyFile.parse(text: text("model: resnet18"), name: "study.yaml").trials()[0]
-    trial.arm.model = .named("resnet9000")
+    trial.settings.model = .named("resnet9000")
     #expect(trial.rejectionReason == "model: unknown model resnet9000")
-    trial.arm.model = .named("resnet18")
-    trial.arm.targetLayers = ["fc"]
+    trial.settings.model = .named("resnet18")
+    trial.settings.targetLayers = ["fc"]
     #expect(trial.rejectionReason?.hasPrefix("model: resnet18 has no layer `fc`") == true)
   }
 }

@@ -90,13 +90,13 @@ import TrialTestKit
       name: "arm", mitigations: types.map(MitigationSettings.init), trainableLayers: .head, optimizer: .adamw,
       learningRate: 3e-2, epochs: 30, batchSize: 8)
     // The loss waits until the head has learned the classes.
-    if types.first?.usesActivationMaps == true { arm.mitigations[0].delayEpochs = 5 }
+    if types.first?.usesActivationMaps == true { arm.settings.mitigations[0].delayEpochs = 5 }
     if types.contains(.camVariance) {
-      arm.optimizer = .lbfgs
-      arm.epochs = 1
+      arm.settings.optimizer = .lbfgs
+      arm.settings.epochs = 1
     }
-    let transformer = try arm.usesPredictedRegion ? ObjectScenes.transformer() : transformerWithDetectors()
-    arm.model = .described(Network.Description(transformer.network))
+    let transformer = try arm.settings.usesPredictedRegion ? ObjectScenes.transformer() : transformerWithDetectors()
+    arm.settings.model = .described(Network.Description(transformer.network))
     var trial = TrainingSamples.trial(arm, weights: WeightsFile(path: "shared", digest: ""))
     trial.experiment.images = ImageCounts(training: 48, validation: 16, test: 32)
     var dataset = CustomDataset(
@@ -110,7 +110,7 @@ import TrialTestKit
   private static func train(_ trial: Trial, on sets: ImageSets) throws -> (result: TrialResult, examples: TrialExamples)
   {
     let plain = try ObjectScenes.transformer()
-    let isPlain = trial.arm.model == .described(Network.Description(plain.network))
+    let isPlain = trial.settings.model == .described(Network.Description(plain.network))
     let (network, parameters) = try isPlain ? plain : transformerWithDetectors()
     let weights = try PretrainedWeights(of: network, data: parameters.safetensors().encoded(), name: "shared")
     let directory = try TrialDirectory()
@@ -147,7 +147,7 @@ import TrialTestKit
     let sets = ImageSets(training: all.training, validation: all.validation, test: all.training.subset(0..<32))
     let mitigated = try Self.trial([.camVariance], on: sets)
     var baseline = try Self.trial([], on: sets)
-    baseline.arm.model = mitigated.arm.model
+    baseline.settings.model = mitigated.settings.model
     let (plain, examples) = try Self.train(baseline, on: sets)
     let robust = try Self.train(mitigated, on: sets).result
     let accuracies = try [plain, robust].map { result in
@@ -169,12 +169,12 @@ import TrialTestKit
     let sets = ObjectScenes.sets { $0 < masks.maskCount ? .outline : .none }
     let results = try [[.regionPooling], [.regionPooling, .variance]].map { (types: [MitigationKind]) in
       var trial = try Self.trial(types, on: sets)
-      trial.arm.trainableLayers = .all
-      trial.arm.epochs = 2
-      trial.arm.augmentation.flips = flips
+      trial.settings.trainableLayers = .all
+      trial.settings.epochs = 2
+      trial.settings.augmentation.flips = flips
       for index in types.indices {
-        trial.arm.mitigations[index].maskFraction = masks.fraction
-        trial.arm.mitigations[index].weight = index == 0 ? 1 : 0
+        trial.settings.mitigations[index].maskFraction = masks.fraction
+        trial.settings.mitigations[index].weight = index == 0 ? 1 : 0
       }
       return try Self.train(trial, on: sets).result
     }
@@ -184,14 +184,14 @@ import TrialTestKit
   @Test func `predicted regions are flipped with their images`() throws {
     let sets = ObjectScenes.sets()
     var trial = try Self.trial([try #require(MitigationKind(rawValue: "contrastive"))], on: sets)
-    trial.arm.augmentation.flips = [.horizontal, .vertical]
+    trial.settings.augmentation.flips = [.horizontal, .vertical]
     #expect(try #require(Self.train(trial, on: sets).result.value(of: .testAccuracy)) > 0.8)
   }
 
   @Test func `backgrounds are exchanged without masks`() throws {
     let sets = ObjectScenes.sets()
     var trial = try Self.trial([.backgroundExchange], on: sets)
-    trial.arm.mitigations[0].fill = .exchange
+    trial.settings.mitigations[0].fill = .exchange
     #expect(try #require(Self.train(trial, on: sets).result.value(of: .testAccuracy)) > 0.8)
   }
 
@@ -200,9 +200,9 @@ import TrialTestKit
     let format = ImageFormat(height: 112, width: 112, classes: ["a", "b"], segments: [])
     let network = try ModelKind.named(model).network(for: format)
     var arm = TrainingSamples.arm()
-    #expect(!arm.canPredictRegions(with: network, from: .attention))
-    arm.weights = WeightsFile(path: "shared", digest: "")
-    #expect(arm.canPredictRegions(with: network, from: .attention) == hasAttention)
-    #expect(!arm.canPredictRegions(with: network, from: .center(.standard)))
+    #expect(!arm.settings.canPredictRegions(with: network, from: .attention))
+    arm.settings.weights = WeightsFile(path: "shared", digest: "")
+    #expect(arm.settings.canPredictRegions(with: network, from: .attention) == hasAttention)
+    #expect(!arm.settings.canPredictRegions(with: network, from: .center(.standard)))
   }
 }

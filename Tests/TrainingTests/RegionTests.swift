@@ -168,7 +168,7 @@ import TrialTestKit
 
   private static func trial(_ types: [MitigationKind], _ layers: TrainableLayers) -> Trial {
     var arm = TrainingSamples.arm(trainedLayers: layers)
-    arm.mitigations = types.map(MitigationSettings.init)
+    arm.settings.mitigations = types.map(MitigationSettings.init)
     return TrainingSamples.trial(arm, weights: WeightsFile(path: "shared", digest: ""))
   }
 
@@ -205,7 +205,7 @@ import TrialTestKit
 
   @Test func `localizer without a mask is an error`() {
     var trial = Self.trial([.secondPass], .head)
-    trial.arm.mitigations[0].maskFraction = 0
+    trial.settings.mitigations[0].maskFraction = 0
     #expect(throws: HeatsweepError.self) { try TrialDirectory().train(trial, pretrained: Self.weights()) }
   }
 
@@ -236,23 +236,23 @@ import TrialTestKit
     }
 
     func type(in study: Study) -> MitigationKind {
-      study.experiments[0].arms[1].mitigations[0].type
+      study.experiments[0].arms[1].settings.mitigations[0].type
     }
 
     let frozen = try study(
       "model: resnet18\nweights: timm/resnet18.a1_in1k\ntrainable_layers: head\noptimizer: adamw\n")
     #expect(type(in: frozen) == .regionEnsemble)
     #expect(try type(in: study("")) == .backgroundExchange)
-    #expect(frozen.experiments[0].arms.map(\.recommendation) == [[], [.regionEnsemble]])
+    #expect(frozen.experiments[0].arms.map(\.settings.recommendation) == [[], [.regionEnsemble]])
     let fineTuned = try study("model: timm/resnet18.a1_in1k\n").experiments[0].arms[1]
-    #expect(fineTuned.mitigations.map(\.type) == [.secondPass, .camVariance] && fineTuned.isAlwaysRecommended)
+    #expect(fineTuned.settings.mitigations.map(\.type) == [.secondPass, .camVariance] && fineTuned.isAlwaysRecommended)
     let searching = """
       name: s
       model: timm/resnet18.a1_in1k
       mitigation: [second_pass, {type: cam_variance, weight: {low: 1, high: 16}}]
       experiments: [{name: e, data: {folder: photos}, arms: [{name: a}]}]
       """
-    #expect(try !StudyFile(text: searching, name: "s.yaml").unresolved.experiments[0].arms[0].isAlwaysRecommended)
-    #expect(fineTuned.mitigations[1].weight == 16 && fineTuned.mitigationWeight == 16)
+    #expect(try !StudyFile.parse(text: searching, name: "s.yaml").experiments[0].arms[0].isAlwaysRecommended)
+    #expect(fineTuned.settings.mitigations[1].weight == 16 && fineTuned.settings.mitigationWeight == 16)
   }
 }

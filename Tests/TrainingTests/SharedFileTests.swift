@@ -16,7 +16,7 @@ import TrialTestKit
   /// Trains a model on crops, and returns its digest.
   private func croppedModel(with cache: FeatureCache) throws -> String? {
     var arm = TrainingSamples.light(TrainingSamples.arm(trainedLayers: .head, epochs: 1))
-    arm.mitigations = [MitigationSettings(.secondPass)]
+    arm.settings.mitigations = [MitigationSettings(.secondPass)]
     var trial = TrainingSamples.trial(arm, weights: WeightsFile(path: "shared", digest: ""))
     trial.experiment.evaluation = EvaluationPlan(methods: [], slowMethodImages: 0)
     trial.experiment.evaluation.skipsRobustness = true

@@ -64,7 +64,7 @@ import Training
       augmentation: {flip: [horizontal]}
       experiments: [{name: one, scenario: size, arms: [{name: guided, mitigation: energy}]}]
       """
-    let warnings = try StudyFile(text: text, name: "study.yaml").unresolved.experiments[0].heatmapLossWarnings
+    let warnings = try StudyFile.parse(text: text, name: "study.yaml").experiments[0].heatmapLossWarnings
     #expect(warnings.map { $0.contains("Set `mitigation: cam_variance`") } == [true])
   }
 

@@ -92,7 +92,7 @@ import TrialTestKit
       let matched = trials.filter { $0.replicate == index }
       let starts = matched.map(start)
       #expect(matched.map(\.arm.name) == ["plain", "heatmap", "head"])
-      #expect(Set(matched.map(\.arm.learningRate)).count == 1)
+      #expect(Set(matched.map(\.settings.learningRate)).count == 1)
       for other in starts {
         #expect(other.weights == starts[0].weights && other.orders == starts[0].orders)
       }
@@ -151,8 +151,8 @@ import TrialTestKit
 
   private func trial(_ term: MitigationSettings, of arm: Arm = lightArm) -> Trial {
     var arm = arm
-    arm.classificationLoss = .meanSquaredError
-    arm.mitigation = term
+    arm.settings.classificationLoss = .meanSquaredError
+    arm.settings.mitigation = term
     return TrainingSamples.trial(arm)
   }
 
@@ -207,7 +207,7 @@ import TrialTestKit
   @Test func `contrastive loss removes the shortcut that cross-entropy learns`() throws {
     let study = try StudyFile.load(path: repositoryRoot.appending(path: "cluster/studies/quick.yaml").path).study
     let accuracies = try ["baseline", "contrastive"].map { arm in
-      var trial = try #require(study.trials().first { $0.arm.name == arm })
+      var trial = try #require(study.trials().first { $0.armName == arm })
       trial.experiment.evaluation.methods = []
       trial.experiment.images.validation = 16
       let directory = try TrialDirectory()

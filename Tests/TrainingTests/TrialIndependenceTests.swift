@@ -77,6 +77,6 @@ import TrialTestKit
   func `patients are classified by the logits that a mitigation protects`(type: String, weight: Int) throws {
     try addMasks()
     let study = try folder.study(data: "", mitigation: "{type: \(type), weight: \(weight)}")
-    #expect(study.trials().map(\.arm.mitigatesOnlyLogits) == [false, weight > 0])
+    #expect(study.trials().map(\.settings.mitigatesOnlyLogits) == [false, weight > 0])
   }
 }

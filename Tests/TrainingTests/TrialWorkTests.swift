@@ -44,7 +44,7 @@ import TrialTestKit
   /// Returns two trials with different seeds.
   private static func trials(_ layers: TrainableLayers, _ mitigations: [MitigationKind] = []) -> [Trial] {
     var arm = TrainingSamples.arm(trainedLayers: layers)
-    arm.mitigations = mitigations.map(MitigationSettings.init)
+    arm.settings.mitigations = mitigations.map(MitigationSettings.init)
     return TrainingSamples.trials([arm], setting: .tag, weights: WeightsFile(path: "shared", digest: ""), trials: 2)
       .filter { $0.experiment.name == "one" }
   }
@@ -127,7 +127,7 @@ import TrialTestKit
   /// The model that is saved classifies images without a cache, as `predict` does.
   @Test func `stored features of changed images give the decisions of the whole model`() throws {
     var trial = Self.trials(.head)[0]
-    trial.arm.epochs = 6
+    trial.settings.epochs = 6
     let run = try run(trial, sandbox.cache())
     let model = try savedModel(in: run.weights)
     let test = Self.images.test
@@ -149,8 +149,8 @@ import TrialTestKit
     throws
   {
     var trial = Self.trials(.head)[0]
-    trial.arm.keep = keep
-    trial.arm.learningRate = 1e-5
+    trial.settings.keep = keep
+    trial.settings.learningRate = 1e-5
     let run = try run(trial)
     let model = try savedModel(in: run.weights)
     let validation = Self.images.validation
@@ -178,7 +178,7 @@ import TrialTestKit
       counts: counts, digest: "")
     dataset.foldCounts = [counts, counts]
     trial.experiment.source = .custom(dataset)
-    trial.arm.refit = false
+    trial.settings.refit = false
     let edited = try run(trial).progress.filter { $0.description.hasPrefix("evaluating on changed images") }
     #expect(!edited.isEmpty && edited.allSatisfy { $0.setupFraction == nil })
   }
@@ -197,7 +197,7 @@ import TrialTestKit
     var trial = Self.trials(.all)[0]
     let work = DurationEstimate.plannedWork(of: trial)
     let head = DurationEstimate.plannedWork(of: Self.trials(.head)[0])
-    trial.arm.epochs *= 20
+    trial.settings.epochs *= 20
     #expect(0 < head && head < work && 2 * work < DurationEstimate.plannedWork(of: trial))
   }
 

@@ -49,13 +49,13 @@ import TrialTestKit
     for (name, mean) in ["config.json": 0.75, "preprocessor_config.json": 0.25] {
       try Data(#"{"image_mean": [\#(mean)], "image_std": [0.5]}"#.utf8).write(to: directory.appending(path: name))
     }
-    #expect(try load(file.path).experiments[0].arms[0].inputNormalization?.mean == [0.25])
+    #expect(try load(file.path).experiments[0].arms[0].settings.inputNormalization?.mean == [0.25])
   }
 
   @Test(arguments: [#"{"do_normalize": false, "image_mean": [0.5], "image_std": [0.5]}"#, #"{"do_normalize": false}"#])
   func `configuration that switches the normalization off gives images from 0 to 1`(json: String) throws {
     try Data(json.utf8).write(to: directory.appending(path: "preprocessor_config.json"))
-    let normalization = try load(file.path).experiments[0].arms[0].inputNormalization
+    let normalization = try load(file.path).experiments[0].arms[0].settings.inputNormalization
     #expect(normalization?.mean == [0] && normalization?.standardDeviation == [1])
   }
 
@@ -92,7 +92,7 @@ import TrialTestKit
     }
 
     let network = try ImportedNetwork(onnx: onnx(width: 8, classes: ["a", "b"]), name: "small").network
-    let file = WeightsFile(path: "other.onnx")
+    let file = WeightsFile(path: "other.onnx", digest: "0")
     _ = try file.weights(for: network, in: onnx(width: 8, classes: ["a", "b", "c"]))
     let wider = try onnx(width: 16, classes: ["a", "b"])
     #expect(throws: WeightsError.self) { try file.weights(for: network, in: wider) }
@@ -119,7 +119,8 @@ import TrialTestKit
     let trial = study.trials()[0]
     let network = trial.baseNetwork
     let name = try #require(network.headParameterNames.last { $0.hasSuffix("kernel") })
-    let stored = try #require(try WeightsFile(path: url.path).weights(for: network, in: Data(contentsOf: url))[name])
+    let stored = try #require(
+      try WeightsFile(path: url.path, digest: "0").weights(for: network, in: Data(contentsOf: url))[name])
     let old = Tensor(stored.shape, stored.buffer).array
     let new = network.initialParameters(seed: 1, pretrained: try WeightsCache().weights(for: trial))[name].array
     if let outputs {
@@ -157,15 +158,15 @@ import TrialTestKit
     expected.assumptions = [.preprocessing]
     let roundabout = "../\(directory.lastPathComponent)/trained.safetensors"
     for path in ["trained.safetensors", "./trained.safetensors", roundabout, file.path] {
-      #expect(try load(path).experiments.map(\.arms[0].weights) == [expected, expected])
+      #expect(try load(path).experiments.map(\.arms[0].settings.weights) == [expected, expected])
     }
-    #expect(try trial().arm.weights == expected)
-    #expect(try load("none").experiments.map(\.arms[0].weights) == [nil, nil])
+    #expect(try trial().settings.weights == expected)
+    #expect(try load("none").experiments.map(\.arms[0].settings.weights) == [nil, nil])
   }
 
   @Test func `no file is read without a directory`() throws {
     let study = try StudyFile.parse(text: text("nowhere.safetensors"), name: "study.yaml")
-    #expect(study.experiments[0].arms[0].weights == WeightsFile(path: "nowhere.safetensors"))
+    #expect(study.experiments[0].arms[0].settings.weights == WeightsFile(path: "nowhere.safetensors", digest: "0"))
   }
 
   @Test func `missing file is named`() {
@@ -199,7 +200,7 @@ import TrialTestKit
     let trials = try StudyFile.parse(text: study, name: "study.yaml", directory: directory).trials()
 
     func weights(_ arm: String) -> WeightsFile? {
-      trials.first { $0.experiment.name == "two" && $0.arm.name == arm }?.arm.weights
+      trials.first { $0.experiment.name == "two" && $0.armName == arm }?.settings.weights
     }
 
     #expect(weights("a") == nil && weights("b") == file)
@@ -213,7 +214,7 @@ import TrialTestKit
     try normalizedFile.write(to: directory.appending(path: "model.safetensors"))
     let normalized = try StudyFile.parse(text: study, name: "study.yaml", directory: directory)
     let normalizations = normalized.trials().filter { $0.experiment.name == "two" }.map(
-      \.arm.inputNormalization?.mean)
+      \.settings.inputNormalization?.mean)
     #expect(normalizations == [nil, nil, nil, nil, nil, nil, [0.25], [0.25], [0.25]])
     #expect(
       normalized.settingWarnings.contains { $0.hasPrefix("trained.safetensors does not state the preprocessing") })
@@ -246,7 +247,7 @@ import TrialTestKit
   @Test func `convolutions are pretrained and the head is random`() throws {
     let trial = try trial()
     var drawn = trial
-    drawn.arm.weights = nil
+    drawn.settings.weights = nil
     let state = TrainingState(of: trial, pretrained: try WeightsCache().weights(for: trial))
     let other = TrainingState(of: drawn, pretrained: try WeightsCache().weights(for: drawn))
     for name in state.parameters.names {
@@ -282,7 +283,7 @@ import TrialTestKit
     try checkpoint.save(TrainingState(of: trial, pretrained: try WeightsCache().weights(for: trial)), of: trial)
     _ = try checkpoint.load(trial)
     var other = trial
-    other.arm.weights?.digest = String(repeating: "0", count: 64)
+    other.settings.weights?.digest = String(repeating: "0", count: 64)
     #expect(throws: WeightsError.self) { try checkpoint.load(other) }
   }
 

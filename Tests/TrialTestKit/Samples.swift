@@ -139,7 +139,7 @@ package enum TrainingSamples {
   /// Returns an arm with `Network.light`.
   package static func light(_ arm: Arm = arm()) -> Arm {
     var arm = arm
-    arm.model = .described(Network.Description(.light))
+    arm.settings.model = .described(Network.Description(.light))
     return arm
   }
 
@@ -158,7 +158,7 @@ package enum TrainingSamples {
   ) -> [Trial] {
     var arms = arms
     for index in arms.indices {
-      arms[index].weights = weights
+      arms[index].settings.weights = weights
     }
     let experiments = ["one", "two"].map { name in
       Experiment(
@@ -175,7 +175,7 @@ package enum TrainingSamples {
 
   package static func trial(_ arm: Arm, learningRate: Double) -> Trial {
     var arm = arm
-    arm.learningRate = learningRate
+    arm.settings.learningRate = learningRate
     return trial(arm)
   }
 

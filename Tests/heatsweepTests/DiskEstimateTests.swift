@@ -29,7 +29,7 @@ extension EndToEndTests {
         subset: {trials_per_arm: 2}
         experiments: [{name: hearts, scenario: size, arms: [{name: plain}]}]
         """
-      let study = try StudyFile(text: text, name: "study.yaml").unresolved
+      let study = try StudyFile.parse(text: text, name: "study.yaml")
       // ResNet-18 has 11.2 million weights.
       #expect(abs(study.estimatedDiskUsage(like: study.trials()) / (3000 * 4 * 11.2e6) - 1) < 0.02)
     }

@@ -1,6 +1,7 @@
 import ArgumentParser
 import Cluster
 import Coordination
+import Datasets
 import Files
 import Foundation
 import Randomness
@@ -51,7 +52,7 @@ struct BenchSearchCommand: ParsableCommand {
       experiments: [{name: size, scenario: size}]
       """
     let file = try StudyFile(text: text, name: "search.yaml")
-    let run = try StudyRun(file.unresolved, file: file, directory: directory.url)
+    let run = try StudyRun(file.resolved(with: DatasetStore()), file: file, directory: directory.url)
     var options = CoordinatorOptions(localWorkers: 0, workerCommand: [], build: "")
     run.configure(&options)
     let store = try StudyStore(directory: directory.url, sweep: run.sweep)

@@ -213,7 +213,7 @@ package struct SweepRun {
 extension Trial {
   fileprivate var processedImages: Int {
     let counts = experiment.images
-    return arm.epochs * (counts.training + counts.validation) + counts.test
+    return settings.epochs * (counts.training + counts.validation) + counts.test
   }
 }
 

@@ -41,7 +41,7 @@ struct ModelSelectionOptions: ParsableArguments {
     let model = members.count == 1 ? "the model \(members[0].trial.id)" : "the ensemble of \(members.count) models"
     let hasOtherArms = arm == nil && trial.isEmpty && results.study.experiments.flatMap(\.arms).count > 1
     let hint = hasOtherArms ? "; --arm selects another" : ""
-    results.logSelection(of: "\(model) of the arm \(members[0].trial.arm.name)\(hint)")
+    results.logSelection(of: "\(model) of the arm \(members[0].trial.armName)\(hint)")
   }
 }
 

@@ -46,18 +46,19 @@ package struct ModelChoice: Codable, Sendable, Equatable {
     let leaderboard = experiment.leaderboard
     let better = experiment.challenges.filter { $0.verdict == .better && candidates[named: $0.arm.name] != nil }
     let winner = better.sorted { $0.arm.name < $1.arm.name }.max { $0.gain < $1.gain }?.arm
-    let name = (winner ?? favorite).name
-    guard let configuration = leaderboard.ranking.best(where: { $0.name == name }) else { return nil }
+    let chosen = (winner ?? favorite).settings
+    let name = chosen.name
+    guard let configuration = leaderboard.ranking.best(where: { $0.armName == name }) else { return nil }
     self.experiment = experiment.name
     label = experiment.source.label
     arm = name
     let hasWonVerdict = name != experiment.defaultArm?.name && experiment.verdict(on: favorite) == .better
     reason = winner != nil || hasWonVerdict ? .better : .default
-    isOptimistic = experiment.source.foldCount != nil && experiment.searchedCount(with: configuration.arm) > 1
+    isOptimistic = experiment.source.foldCount != nil && experiment.searchedCount(with: chosen) > 1
     trials = leaderboard.ensemble(of: configuration).map(\.trial.id)
     settings = Dictionary(
       uniqueKeysWithValues: leaderboard.values(of: configuration).map {
-        (configuration.arm.title(ofSetting: $0.name), $0.value)
+        (chosen.title(ofSetting: $0.name), $0.value)
       })
     metric = leaderboard.ranking.metric.columnName
     value = configuration.value
@@ -84,7 +85,7 @@ extension ExperimentAnalysis {
     let recommended = usable.first { prefersMitigation && $0.settings.isAlwaysRecommended }
     let ignoring = usable.last { $0.settings.ignored != nil }
     return bestArm(inListOf: ignoring ?? recommended ?? mainReference)
-      ?? leaderboard.ranking.best { _ in true }.flatMap { arms[named: $0.arm.name] }
+      ?? leaderboard.ranking.best { _ in true }.flatMap { arms[named: $0.armName] }
   }
 
   /// The candidate that the verdicts favor: one that beats the reference, or else the default one unless it is worse.
@@ -135,7 +136,7 @@ extension ExperimentAnalysis {
   /// Returns the arm of a list of values that is best on this label's validation images; `nil` if none has a model.
   private func bestArm(inListOf arm: ArmAnalysis) -> ArmAnalysis? {
     let names = arms.filter { $0.settings.baseName == arm.settings.baseName }.map(\.name)
-    return leaderboard.ranking.best { names.contains($0.name) }.flatMap { arms[named: $0.arm.name] }
+    return leaderboard.ranking.best { names.contains($0.armName) }.flatMap { arms[named: $0.armName] }
   }
 
   func isBestOfList(_ arm: ArmAnalysis) -> Bool { bestArm(inListOf: arm)?.name == arm.name }

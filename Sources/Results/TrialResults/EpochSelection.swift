@@ -2,7 +2,7 @@ import Studies
 
 /// Early stopping by `patience`, and the choice of the epoch whose weights are kept. Both depend only on the results of
 /// the completed epochs.
-extension Arm {
+extension TrainingSettings {
   /// Returns whether training should stop, given the results of the epochs so far.
   package func isComplete(after results: [EpochResult]) -> Bool {
     guard results.count < epochs else { return true }

@@ -14,11 +14,14 @@ extension Study {
     for (experiment, fullExperiment) in zip(experiments, fullExperiments) {
       // Final trials take longer than those of their search, which are not tested.
       let groups = experiment.arms.flatMap {
-        [($0, false, fullExperiment.searchTrialCount(of: $0)), ($0, true, fullExperiment.finalTrialCount(of: $0))]
+        [
+          ($0, false, fullExperiment.searchTrialCount(of: $0)),
+          ($0, true, fullExperiment.finalTrialCount(of: $0.alternatives)),
+        ]
       }
       for (arm, isFinal, trialCount) in groups where trialCount > 0 {
         let results = records.filter {
-          $0.state == .done && $0.trial.experiment.name == experiment.name && $0.trial.arm.name == arm.name
+          $0.state == .done && $0.trial.experiment.name == experiment.name && $0.trial.armName == arm.name
             && $0.trial.isFinal == isFinal
         }.compactMap(\.result)
         guard !results.isEmpty else { return nil }
@@ -35,7 +38,7 @@ extension Study {
           maxSlowImages > 0 ? Double(min(maxSlowImages, fullCounts.test)) / Double(min(maxSlowImages, counts.test)) : 1
 
         func evaluatedImageCount(_ counts: ImageCounts) -> Double {
-          Double(arm.epochs * counts.validation + counts.test)
+          Double(arm.alternatives[0].epochs * counts.validation + counts.test)
         }
 
         let evaluationSeconds =

@@ -16,7 +16,7 @@ extension ReportedEpoch {
     // Only numbers that are not finite cannot be encoded, and a curve cannot show them.
     let json = (try? JSONEncoder.stable.encode(epoch)) ?? Data()
     self.init(
-      description: "finished epoch \(number)/\(trial.arm.epochs): \(texts.joined(separator: ", "))",
+      description: "finished epoch \(number)/\(trial.settings.epochs): \(texts.joined(separator: ", "))",
       metrics: String(decoding: json, as: UTF8.self))
   }
 }

@@ -22,9 +22,9 @@ package struct StudyDescription: Encodable {
       let stored = directory.stored.trials[trial.number]
       guard let digest = stored.resultDigest else { return nil }
       let identity = stored.formerIdentity ?? trial.identity
-      let settings = SettingColumn.all.compactMap { column in column.valueInArm(trial.arm).map { (column.field, $0) } }
+      let settings = SettingColumn.all.compactMap { column in column.value(in: trial).map { (column.field, $0) } }
       return TrialDescription(
-        id: trial.id, key: [trial.experiment.name, trial.arm.baseName, identity, digest].joined(separator: " "),
+        id: trial.id, key: [trial.experiment.name, trial.armBaseName, identity, digest].joined(separator: " "),
         settings: Dictionary(settings) { first, _ in first })
     }
   }

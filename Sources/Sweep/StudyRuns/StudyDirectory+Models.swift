@@ -68,7 +68,7 @@ extension StudyDirectory {
     let isGrid = !experiment.arms.contains { $0.name == name }
     let leaderboard = study.leaderboard(
       of: records.filter { $0.trial.experiment.name == experiment.name }, in: experiment)
-    return leaderboard.ranking.best { (isGrid ? $0.baseName : $0.name) == name }.map(leaderboard.ensemble) ?? []
+    return leaderboard.ranking.best { (isGrid ? $0.armBaseName : $0.armName) == name }.map(leaderboard.ensemble) ?? []
   }
 
   private func recommendedModels(of experiment: Experiment) throws -> [TrialRecord] {
@@ -78,7 +78,10 @@ extension StudyDirectory {
   /// Returns the error that says why an arm has no usable model, or why the experiment has none if `arm` is `nil`.
   private func noModelError(arm: String?, in experiment: Experiment) -> HeatsweepError {
     let trained = records.filter { $0.trial.experiment.name == experiment.name && $0.state == .done }
-    let hasTrainedModel = if let arm { trained.flatMap(\.trial.arm.names).contains(arm) } else { !trained.isEmpty }
+    let hasTrainedModel =
+      if let arm { trained.contains { [$0.trial.armName, $0.trial.armBaseName].contains(arm) } } else {
+        !trained.isEmpty
+      }
     if hasTrainedModel {
       return HeatsweepError("\(url.path): all trained models are excluded from the analysis; choose one with --trial")
     }
@@ -117,7 +120,9 @@ extension StudyDirectory {
       throw HeatsweepError("\(file.path): the file is damaged, or is that of another model; \(retry)")
     }
     var model = try record.trial.model(contentsOf: file)
-    if let inherited = try record.trial.arm.weights?.privateImages() { model.trainingImages.complete(with: inherited) }
+    if let inherited = try record.trial.settings.weights?.privateImages() {
+      model.trainingImages.complete(with: inherited)
+    }
     return model
   }
 }

@@ -32,8 +32,8 @@ extension StudyRun {
         inputs["\(PodFiles.imageDirectoryName)/\(name)"] = contents
       }
     }
-    for weights in Set(trials.compactMap(\.arm.weights)) {
-      inputs["\(PodFiles.dataDirectoryName)/\(try weights.pathOfCopy())"] = try weights.contents()
+    for weights in Set(trials.compactMap(\.settings.weights)) {
+      inputs["\(PodFiles.dataDirectoryName)/\(weights.pathOfCopy())"] = try weights.contents()
     }
     return inputs
   }

@@ -144,7 +144,7 @@ private final class SessionDelegate: TrainerDelegate {
 
   func shouldPrune(after epochs: [EpochResult]) throws -> Bool {
     let validationScore = epochs.last?.score.value ?? 0
-    let isLast = trial.arm.isComplete(after: epochs)
+    let isLast = trial.settings.isComplete(after: epochs)
     return try session.ask(.shouldPrune(epoch: epochs.count, value: validationScore, isLast: isLast))
   }
 

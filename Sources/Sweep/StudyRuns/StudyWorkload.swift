@@ -185,7 +185,7 @@ final class StudyWorkload: Workload {
   }
 
   func maxEpochCount(ofTrial number: Int) -> Int {
-    isTask(number) ? 0 : trial(number).arm.epochs
+    isTask(number) ? 0 : trial(number).settings.epochs
   }
 
   func plannedWork(ofTrial number: Int) -> Double {

@@ -20,7 +20,7 @@ extension TrialRecord {
       trial: values.flatMap { study.applying($0, to: trial) } ?? trial,
       state: result?.state ?? stateWithoutResult,
       result: result, failure: stored.failureReason, worker: stored.worker, attempts: stored.attempts)
-    reportedEpochs = Array(stored.epochs.validResults.prefix(self.trial.arm.epochs))
+    reportedEpochs = Array(stored.epochs.validResults.prefix(self.trial.settings.epochs))
   }
 }
 

@@ -31,11 +31,11 @@ extension [Trial] {
     var usesFeaturesByArm: [ArmID: Bool] = [:]
     var keys: [Int: String] = [:]
     for trial in self {
-      guard let weights = trial.arm.weights else { continue }
+      guard let weights = trial.settings.weights else { continue }
       let usesFeatures = usesFeaturesByArm[trial.armID] ?? (trial.featurePlan != .recomputed)
-      if trial.arm.searchSpace.subspaces.count == 1 { usesFeaturesByArm[trial.armID] = usesFeatures }
+      if trial.search.space.subspaces.count == 1 { usesFeaturesByArm[trial.armID] = usesFeatures }
       guard usesFeatures else { continue }
-      keys[trial.number] = "\(trial.experiment.name) \(weights.digest ?? "") \(trial.arm.trainableLayers.rawValue)"
+      keys[trial.number] = "\(trial.experiment.name) \(weights.digest) \(trial.settings.trainableLayers.rawValue)"
     }
     return keys
   }

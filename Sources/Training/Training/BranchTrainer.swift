@@ -33,7 +33,7 @@ struct BranchTrainer {
     preparation = try ModelPreparation(trial, images: images, pretrained: weights, features: features)
     state = try recorder.restoredState(pretrained: preparation.weights)
     probe = LinearProbe(
-      arm: trial.arm, network: network, penalties: try preparation.probePenalties(with: state.parameters))
+      settings: trial.settings, network: network, penalties: try preparation.probePenalties(with: state.parameters))
   }
 
   /// The branch with the weights that the training has kept.
@@ -44,7 +44,7 @@ struct BranchTrainer {
   private var delegate: any TrainerDelegate { features.progress.delegate }
   private var evaluator: Evaluator {
     Evaluator(
-      network: network, classificationLoss: trial.arm.classificationLoss.loss(), isCancelled: delegate.isCancelled)
+      network: network, classificationLoss: trial.settings.classificationLoss.loss(), isCancelled: delegate.isCancelled)
   }
 
   /// Completes the training, and lets the mitigations change the branch.
@@ -53,10 +53,10 @@ struct BranchTrainer {
   mutating func train(usesMixedPrecision: Bool) throws {
     if !state.epochs.isEmpty { try reportEpochs() }
     // A resumed run may need no training images.
-    if !trial.arm.isComplete(after: state.epochs) {
+    if !trial.settings.isComplete(after: state.epochs) {
       let training = try input(.training, of: images)
       let validation = try input(.validation, of: images)
-      if trial.arm.isLinearProbe {
+      if trial.settings.isLinearProbe {
         try fitLinearProbe(to: training, validation: validation)
       } else {
         let isMixed = usesMixedPrecision && network.hasMixedLayers(after: training.layerIndex(in: network))
@@ -64,7 +64,7 @@ struct BranchTrainer {
         try trainEpochs(in: loop, validation: validation)
       }
     }
-    for mitigation in trial.arm.mitigations {
+    for mitigation in trial.settings.mitigations {
       try mitigation.implementation.didEndTraining(&self)
     }
   }
@@ -80,11 +80,12 @@ struct BranchTrainer {
 
   private mutating func trainEpochs(in loop: TrainingLoop, validation: ModelInput) throws {
     let imageCount = Double(images.training.count)
-    while !trial.arm.isComplete(after: state.epochs) {
+    while !trial.settings.isComplete(after: state.epochs) {
       let epoch = state.epochs.count
       let savedBatchCount = state.currentEpoch?.completedBatches ?? 0
       let progress = try loop.train(epoch: epoch, &state, recorder: recorder)
-      recorder.report(epochs: Double(epoch + 1), "\(trial.arm.title(ofEpoch: epoch)), evaluating on validation images")
+      recorder.report(
+        epochs: Double(epoch + 1), "\(trial.settings.title(ofEpoch: epoch)), evaluating on validation images")
       do {
         var result = try validate(
           on: validation, trainingLoss: progress.lossSum / imageCount,
@@ -96,7 +97,7 @@ struct BranchTrainer {
         if progress.completedBatches > savedBatchCount { try recorder.save(state, during: progress) }
         throw cancelled
       }
-      if trial.arm.keep == .best, trial.arm.keptEpoch(of: state.epochs) == epoch {
+      if trial.settings.keep == .best, trial.settings.keptEpoch(of: state.epochs) == epoch {
         state.bestParameters = state.evaluatedParameters
       }
       try recorder.didFinishEpoch(state)
@@ -115,7 +116,7 @@ struct BranchTrainer {
       }
       let heldOut = LabeledLogits(
         logits: result.logits.rows(ofLength: network.classCount), classes: images.validation.classIndices,
-        offsets: trial.arm.mitigations.calibrationOffsets(of: images.validation))
+        offsets: trial.settings.mitigations.calibrationOffsets(of: images.validation))
       return try validator.result(
         of: [preparation.branch(with: parameters)], heldOut,
         by: heldOut.rule ?? DecisionRule(classCount: network.classCount), validationLoss: result.loss,
@@ -125,10 +126,11 @@ struct BranchTrainer {
 
   /// Reports the finished epochs, and throws `Pruning` if the search stops the training after them.
   private func reportEpochs() throws {
-    let arm = trial.arm
+    let settings = trial.settings
     recorder.report(state.epochs)
     // Between rungs, nothing is decided, so that the training need not wait for the coordinator.
-    guard arm.firstPrunableEpoch != nil, arm.rungs.contains(state.epochs.count) || arm.isComplete(after: state.epochs)
+    guard settings.firstPrunableEpoch != nil,
+      settings.rungs.contains(state.epochs.count) || settings.isComplete(after: state.epochs)
     else { return }
     if try delegate.shouldPrune(after: state.epochs) { throw Pruning() }
   }
@@ -139,7 +141,7 @@ struct BranchTrainer {
     try features.progress.timer.measure(.training) {
       let others = images.replacingSets(by: preparation.images(of: sets.withoutUnselectedSlices))
       let training = try input(.training, of: others)
-      if trial.arm.isLinearProbe { return preparation.branch(with: try probe.fit(keptParameters, to: training)) }
+      if trial.settings.isLinearProbe { return preparation.branch(with: try probe.fit(keptParameters, to: training)) }
       var refit = TrainingState(of: trial, pretrained: preparation.weights)
       refit.parameters = keptParameters(withHeadOf: refit.parameters)
       return preparation.branch(with: try loop(of: trial, on: others, input: training).trainedParameters(from: refit))
@@ -170,7 +172,7 @@ struct BranchTrainer {
           for: trial, in: images, network: network, parameters: parameters, forHead: forHead, progress: progress)
       } else {
         try features.cache.features(
-          of: split, in: images.sets, network: network, parameters: parameters, isShared: trial.arm.isPretrained,
+          of: split, in: images.sets, network: network, parameters: parameters, isShared: trial.settings.isPretrained,
           forHead: forHead, progress: progress)
       }
     }
@@ -186,11 +188,11 @@ extension BranchTrainer: RetrainableModel {
   mutating func retrainHead(on sets: ImageSets, steps: Int, learningRate: Double, weightDecay: Double) throws {
     let batches = features.batches(.training, of: sets.withoutUnselectedSlices, after: preparation.steps)
     var retraining = trial
-    retraining.arm = Arm(
-      name: trial.arm.name, trainableLayers: .head, optimizer: .adamw, learningRate: learningRate,
+    retraining.settings = TrainingSettings(
+      trainableLayers: .head, optimizer: .adamw, learningRate: learningRate,
       learningRateSchedule: .warmupLinearDecay, epochs: steps, batchSize: batches.images.count)
-    retraining.arm.weightDecay = weightDecay
-    retraining.arm.classWeights = .balanced
+    retraining.settings.weightDecay = weightDecay
+    retraining.settings.classWeights = .balanced
 
     let initial = network.initialParameters(
       seed: trial.weightSeed, pretrained: preparation.weights, lastLayer: .nearZero)
@@ -215,7 +217,7 @@ extension Trial {
   /// Returns whether training steps begin at the stored inputs of the head.
   /// - Parameter network: the `networkForTraining`.
   func trainsOnHeadInputs(of network: Network) -> Bool {
-    [.cached, .cachedViews].contains(featurePlan) && arm.trainableLayers == .head
+    [.cached, .cachedViews].contains(featurePlan) && settings.trainableLayers == .head
       && network.hasSmallHeadInput
   }
 }

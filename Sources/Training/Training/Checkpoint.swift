@@ -60,8 +60,8 @@ package struct Checkpoint {
   /// Returns the size in bytes that the checkpoints of a trial cannot exceed.
   package static func maxSize(for trial: Trial) -> Int {
     let branch = trial.branches[0]
-    let metadataSize = branch.arm.epochs * 2000 + branch.experiment.source.format.subgroupCount * 20
-    return branch.maxFileSize(copies: copies(for: branch.arm)) + metadataSize
+    let metadataSize = branch.settings.epochs * 2000 + branch.experiment.source.format.subgroupCount * 20
+    return branch.maxFileSize(copies: copies(for: branch.settings)) + metadataSize
   }
 
   /// Returns the time between the checkpoints of a trial at which they amount to `bytesPerSecond`, but at least 30
@@ -70,15 +70,15 @@ package struct Checkpoint {
     if ProcessInfo.processInfo.environment[testVariable] == "1" { return .zero }
     let branch = trial.branches[0]
     let network = branch.network
-    let names = Set(branch.arm.updatedParameterNames(of: network))
+    let names = Set(branch.settings.updatedParameterNames(of: network))
     let count = network.parameterDeclarations.filter { names.contains($0.name) }.reduce(0) { $0 + $1.shape.count }
-    let size = count * MemoryLayout<Float>.size * copies(for: branch.arm)
+    let size = count * MemoryLayout<Float>.size * copies(for: branch.settings)
     return .seconds(min(max(Double(size) / bytesPerSecond, 30), 600))
   }
 
   /// The weights and two moments of the optimizer, then the weights of the best epoch and the moving average.
-  private static func copies(for arm: Arm) -> Int {
-    3 + (arm.keep == .best ? 1 : 0) + (arm.averageDecay > 0 ? 1 : 0)
+  private static func copies(for settings: TrainingSettings) -> Int {
+    3 + (settings.keep == .best ? 1 : 0) + (settings.averageDecay > 0 ? 1 : 0)
   }
 
   package func save(_ state: TrainingState, of trial: Trial) throws {
@@ -89,7 +89,7 @@ package struct Checkpoint {
       precision: state.precision, trainingSeconds: state.trainingSeconds, evaluationSeconds: state.evaluationSeconds)
     let text = String(decoding: try JSONEncoder.stable.encode(metadata), as: UTF8.self)
     // Frozen weights are not stored, since they equal the initial ones.
-    let names = trial.arm.updatedParameterNames(of: trial.network)
+    let names = trial.settings.updatedParameterNames(of: trial.network)
     let parameters = names.map { (name: $0, tensor: state.parameters[$0]) }
     let best = state.bestParameters.map { best in names.map { (name: Self.bestPrefix + $0, tensor: best[$0]) } } ?? []
     let slots = state.optimizer.state.slots.sorted { $0.key < $1.key }.map { (name: $0.key, tensor: $0.value) }
@@ -110,14 +110,14 @@ package struct Checkpoint {
     guard metadata.trialIdentity ?? trial.identity == trial.identity else {
       throw error("it belongs to another trial, \(metadata.trialID)")
     }
-    if let reason = (0...trial.arm.epochs).error(for: metadata.epochs.count, of: "epochs") { throw error(reason) }
+    if let reason = (0...trial.settings.epochs).error(for: metadata.epochs.count, of: "epochs") { throw error(reason) }
     // A model that two versions have trained would be comparable with no other.
     guard metadata.trainingVersion == TrainingVersion.current else {
       throw error("it has training version \(metadata.trainingVersion), and this program \(TrainingVersion.current)")
     }
     var state = TrainingState(of: trial, pretrained: weights)
     let initial = state.parameters
-    let names = trial.arm.updatedParameterNames(of: trial.network)
+    let names = trial.settings.updatedParameterNames(of: trial.network)
 
     func tensors(prefix: String) throws -> [String: Tensor] {
       var tensors: [String: Tensor] = [:]

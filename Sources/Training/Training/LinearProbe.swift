@@ -6,7 +6,7 @@ import Studies
 
 /// A linear head on frozen layers. Its loss is convex, so that L-BFGS finds the best weights without any epochs.
 struct LinearProbe {
-  let arm: Arm
+  let settings: TrainingSettings
   let network: Network
 
   /// The terms that mitigations add to the loss.
@@ -38,11 +38,11 @@ struct LinearProbe {
   /// - Throws: `Divergence`, and the errors of the device.
   func fit(_ parameters: Parameters, to training: ModelInput) throws -> Parameters {
     let classes = training.images.classIndices
-    let offsets = arm.mitigations.logitOffsets(of: training.images)
+    let offsets = settings.mitigations.logitOffsets(of: training.images)
     let regression = LogisticRegression(
       inputs: try training.headInputs(of: network, parameters),
       classes: Array(repeatElement(classes, count: training.versionCount).joined()),
-      classWeights: arm.classWeights.values(classIndices: classes, classCount: network.classCount),
+      classWeights: settings.classWeights.values(classIndices: classes, classCount: network.classCount),
       independentCount: classes.count, offsets: Array(repeatElement(offsets, count: training.versionCount).joined()),
       kernelPenalties: penalties)
     return try replacingLastLayer(of: parameters, by: [regression.kernel, regression.bias])

@@ -49,7 +49,7 @@ struct ModelFitting {
     var heldOut = Logits()
     try addValidationLogits(of: images.withWholeVolumes, by: model, to: &heldOut)
     let validationLogits = heldOut.images
-    if trial.arm.refit {
+    if trial.settings.refit {
       // The optimum of a convex problem hardly moves with a few more images, so that these heads stand for the last.
       heldOut = Logits()
       for sets in images.sets.innerFolds(maxCount: Self.maxInnerFoldCount) {
@@ -62,14 +62,14 @@ struct ModelFitting {
       model = model.withSensitivity(sensitivity, positiveClass: trial.experiment.source.format.positiveClass) ?? model
     }
     var tested = model
-    if trial.arm.refit { tested.branches = try refitted(to: images.sets.trainingWithValidation).branches }
+    if trial.settings.refit { tested.branches = try refitted(to: images.sets.trainingWithValidation).branches }
     return Fit(model: tested, validatedBranches: model.branches, validationLogits: validationLogits)
   }
 
   private func addValidationLogits(of sets: ImageSets, by model: TrainedModel, to all: inout Logits) throws {
     let images = sets.validation
     let observations = try observations(of: .validation, in: sets, by: model)
-    let offsets = trial.arm.mitigations.calibrationOffsets(of: images)
+    let offsets = trial.settings.mitigations.calibrationOffsets(of: images)
     let patients = images.patients
     // A slice that shows nothing has the class of its patient only in name.
     for image in 0..<images.count where images.isUsed(image, for: .training) {
@@ -89,11 +89,11 @@ struct ModelFitting {
   private func addPatientClassifiers(to model: inout TrainedModel, _ sets: ImageSets) throws {
     guard PatientClassifier.isNeeded(for: sets.training) else { return }
     let observations = try observations(of: .training, in: sets, by: model)
-    let weights = trial.arm.classWeights == .equal ? .balanced : trial.arm.classWeights
+    let weights = trial.settings.classWeights == .equal ? .balanced : trial.settings.classWeights
     for index in model.branches.indices {
       model.branches[index].patientClassifier = PatientClassifier(
-        trainedOn: sets.training, observations, branch: index, takesLogits: trial.arm.patientInput == .logits,
-        offsets: trial.arm.mitigations.calibrationOffsets(of: sets.training),
+        trainedOn: sets.training, observations, branch: index, takesLogits: trial.settings.patientInput == .logits,
+        offsets: trial.settings.mitigations.calibrationOffsets(of: sets.training),
         classWeights: { weights.values(classIndices: $0, classCount: sets.training.format.classes.count) })
     }
   }
@@ -117,7 +117,7 @@ struct ModelFitting {
     else { return nil }
     let branch = trainer.branch
     // All arms on the same frozen layers weight the slices alike.
-    guard !trial.arm.isPretrained || (trial.arm.trainableLayers != .head && branch.steps.isEmpty) else {
+    guard !trial.settings.isPretrained || (trial.settings.trainableLayers != .head && branch.steps.isEmpty) else {
       return try trainer.preparation.withoutSteps(of: images).localizer(maskFraction: 1)
     }
     if let own = RegionLocalizer(in: branch.network) { return own }

@@ -24,10 +24,10 @@ struct ModelPreparation {
     self.features = features
     self.weights = weights
     trialImages = images
-    for mitigation in trial.arm.mitigations {
+    for mitigation in trial.settings.mitigations {
       try mitigation.implementation.willBeginTraining(&self)
     }
-    for mitigation in trial.arm.mitigations where mitigation.takesPredictedRegions {
+    for mitigation in trial.settings.mitigations where mitigation.takesPredictedRegions {
       let fraction = mitigation.maskFraction
       trialImages.predictedRegions[fraction] = try predictedRegions(maskFraction: fraction)
     }
@@ -36,7 +36,9 @@ struct ModelPreparation {
   /// Returns the regions of the images without a mask; `nil` if there are none, or if no localizer can find them.
   private func predictedRegions(maskFraction: Double) throws -> PredictedRegions? {
     let sets = trialImages.sets
-    guard trial.arm.canPredictRegions(with: trial.baseNetwork, from: trial.experiment.source.region) else { return nil }
+    guard trial.settings.canPredictRegions(with: trial.baseNetwork, from: trial.experiment.source.region) else {
+      return nil
+    }
     let positions = sets.positionsWithoutRegion(maskFraction: maskFraction, seed: trial.imageSeed)
     guard !positions.isEmpty else { return nil }
     let localizer = try localizer(maskFraction: maskFraction)
@@ -54,7 +56,7 @@ struct ModelPreparation {
     let sets = trialImages.sets
     let parts = [
       features.cache.key(ofLayer: backbone.layers.count - 1, in: backbone), "\(backbone.featureLayerIndex)",
-      trial.arm.weights?.digest ?? "", sets.original.digest, "\(trial.imageSeed) \(maskFraction)",
+      trial.settings.weights?.digest ?? "", sets.original.digest, "\(trial.imageSeed) \(maskFraction)",
       "\(sets.positionsOfOtherHalf ?? sets.positions(of: .training))",
     ]
     return parts.joined(separator: " ")
@@ -76,10 +78,10 @@ struct ModelPreparation {
   /// Returns the terms that the mitigations add to the loss of a linear probe; empty for other models.
   func probePenalties(with parameters: Parameters) throws -> [QuadraticPenalty] {
     let seed = trial.imageSeed
-    guard trial.arm.isLinearProbe else { return [] }
+    guard trial.settings.isLinearProbe else { return [] }
     var training = features.batches(.training, of: trialImages.sets, after: steps)
     training.outputsOfEdited = { [features, trialImages] in features.outputs(ofEdited: $0, from: trialImages.sets) }
-    return try trial.arm.mitigations.filter(\.type.isQuadratic).compactMap {
+    return try trial.settings.mitigations.filter(\.type.isQuadratic).compactMap {
       try $0.implementation.probePenalty(
         for: branch(with: parameters).network, images: training,
         masks: trialImages.masks(for: $0, seed: seed), seed: seed)
@@ -89,9 +91,9 @@ struct ModelPreparation {
   /// Returns the branch with trained weights.
   func branch(with parameters: Parameters) -> Branch {
     // If all layers are trained, the features of `trial.network` save running them again for heatmaps.
-    let network = trial.arm.trainableLayers == .all ? trial.network : trial.networkForTraining
+    let network = trial.settings.trainableLayers == .all ? trial.network : trial.networkForTraining
     let lastFrozenLayer =
-      switch trial.arm.trainableLayers {
+      switch trial.settings.trainableLayers {
       case .all: Network.imagesIndex
       case .from: network.featureLayerIndex
       case .head: network.headInputIndex
@@ -116,7 +118,7 @@ struct ModelPreparation {
 
 extension ModelPreparation: UntrainedModel {
   var network: Network { trial.networkForTraining }
-  var isPretrained: Bool { trial.arm.isPretrained }
+  var isPretrained: Bool { trial.settings.isPretrained }
   func localizer(maskFraction: Double) throws -> RegionLocalizer {
     func fit() throws -> LocalizerFit {
       try localizerFit(weights: weights, areFrozen: true, maskFraction: maskFraction)

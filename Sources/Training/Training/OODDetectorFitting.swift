@@ -28,7 +28,7 @@ struct OODDetectorFitting {
   func detector(for model: TrainedModel) throws -> OODDetector? {
     let network = model.firstNetwork.network
     guard let source = PooledFeatures(of: network) else { return nil }
-    guard trial.arm.trainsPretrainedHead, model.singleStageNetwork != nil,
+    guard trial.settings.trainsPretrainedHead, model.singleStageNetwork != nil,
       let layer = source.layerIndex(in: network), layer <= model.firstNetwork.lastFrozenLayer
     else {
       return try detector(of: source, for: model)
@@ -36,7 +36,7 @@ struct OODDetectorFitting {
     // All heads on the same frozen layers and images have the same detector.
     let sets = images.withWholeVolumes
     let parts = [
-      "detector \(source)", features.cache.key(ofLayer: layer, in: network), trial.arm.weights?.digest ?? "",
+      "detector \(source)", features.cache.key(ofLayer: layer, in: network), trial.settings.weights?.digest ?? "",
       sets.original.digest, "\(trial.imageSeed) \(images.validation.count) \(trial.featurePlan)",
       "\(sets.positions(of: .training)) \(sets.positions(of: .validation))",
     ]
@@ -51,7 +51,7 @@ struct OODDetectorFitting {
     let maxCount = Self.sampleSize(for: source)
     var samples: [OODDetector.Sample] = []
     for split in [DatasetSplit.training, .validation] {
-      let standsForNewImages = split == .validation || (trial.arm.trainableLayers == .head && hasAllSlices)
+      let standsForNewImages = split == .validation || (trial.settings.trainableLayers == .head && hasAllSlices)
       // Otherwise, the features of all training images would be computed and stored for the sake of a few.
       let isStored = split == .validation || trial.featurePlan != .recomputed
       let input = isStored ? features.batches(split, of: sets) : BatchedImages(sets[split])

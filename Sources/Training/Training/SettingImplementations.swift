@@ -6,7 +6,7 @@ import Studies
 extension ClassificationLossKind {
   /// - Parameters:
   ///   - classWeights: one per class; `nil` to weight all images equally.
-  ///   - offsets: the `Mitigation.logitOffsets` of one batch; empty for none. `Arm.conflictingSettingsError` refuses
+  ///   - offsets: the `Mitigation.logitOffsets` of one batch; empty for none. `conflictingSettingsError` refuses
   ///     them for the mean squared error.
   func loss(classWeights: [Double]? = nil, labelSmoothing: Double = 0, offsets: [Float] = []) -> any ClassificationLoss
   {
@@ -19,7 +19,7 @@ extension ClassificationLossKind {
   }
 }
 
-extension Arm {
+extension TrainingSettings {
   var newOptimizer: any Optimizer {
     switch optimizer {
     // A linear probe takes no steps.

@@ -10,7 +10,7 @@ import Studies
 
 /// The files of trained models. Frozen layers are omitted, since they are the same as in the pretrained network.
 extension Trial {
-  private var omitsFrozenLayers: Bool { arm.isPretrained && arm.trainableLayers != .all }
+  private var omitsFrozenLayers: Bool { settings.isPretrained && settings.trainableLayers != .all }
 
   /// Returns the contents of the file. The weights of the first branch have their names in the network.
   func safetensors(of model: TrainedModel, pretrained: PretrainedWeights?) throws -> Safetensors {
@@ -68,7 +68,7 @@ extension Trial {
     let detectorSize = OODDetector.maxBytesPerFeature * (PooledFeatures(of: network)?.count ?? 0)
     let commonSize = maxFileSize(copies: 1) + layersSize + detectorSize + 100 * network.classCount + 50_000
     // The count comes from a stored study, and must not cause an overflow.
-    let inheritedSize = ImageHashes.maxBytesPerHash * min(max(arm.weights?.imageHashCount ?? 0, 0), 1 << 32)
+    let inheritedSize = ImageHashes.maxBytesPerHash * min(max(settings.weights?.imageHashCount ?? 0, 0), 1 << 32)
     guard experiment.source.customDataset != nil || branches.contains(where: \.hasStep) else {
       return commonSize + inheritedSize
     }

@@ -9,7 +9,7 @@ struct TrainingLoop {
   /// Reading a loss waits for the device, so those of several steps are read at once.
   private static let stepsPerReading = 10
 
-  private let arm: Arm
+  private let settings: TrainingSettings
   private let network: Network
   private let loader: DataLoader
   private let step: TrainingStep
@@ -19,7 +19,7 @@ struct TrainingLoop {
     self.network = network
     self.loader = loader
     self.delegate = delegate
-    arm = trial.arm
+    settings = trial.settings
     step = TrainingStep(trial: trial, network: network, loader: loader, usesMixedPrecision: usesMixedPrecision)
   }
 
@@ -50,11 +50,11 @@ struct TrainingLoop {
       if index.isMultiple(of: Self.stepsPerReading) {
         let loss = String(format: "%.3f", try read(&unread, into: &progress, epoch: epoch))
         let epochs = Double(epoch) + Double(index) / Double(loader.batchCount)
-        recorder?.report(epochs: epochs, "\(arm.title(ofEpoch: epoch)), loss \(loss)")
+        recorder?.report(epochs: epochs, "\(settings.title(ofEpoch: epoch)), loss \(loss)")
       }
     }
     try read(&unread, into: &progress, epoch: epoch)
-    try state.parameters.requireFinite(arm.updatedParameterNames(of: network), after: "epoch \(epoch + 1)")
+    try state.parameters.requireFinite(settings.updatedParameterNames(of: network), after: "epoch \(epoch + 1)")
     state.currentEpoch = nil
     return progress
   }
@@ -62,7 +62,7 @@ struct TrainingLoop {
   /// Returns the parameters after all epochs of a short training, which is neither validated, shown nor resumed.
   func trainedParameters(from initial: TrainingState) throws -> Parameters {
     var state = initial
-    for epoch in 0..<arm.epochs {
+    for epoch in 0..<settings.epochs {
       try train(epoch: epoch, &state, recorder: nil)
     }
     return state.evaluatedParameters
@@ -77,7 +77,7 @@ struct TrainingLoop {
     for (result, value) in zip(results, values) {
       guard value.loss.isFinite else {
         let step = "step \(progress.completedBatches + 1)/\(loader.batchCount)"
-        throw Divergence(reason: "the loss is not finite in \(arm.title(ofEpoch: epoch)), \(step)")
+        throw Divergence(reason: "the loss is not finite in \(settings.title(ofEpoch: epoch)), \(step)")
       }
       progress.completedBatches += 1
       progress.lossSum += value.loss * Double(result.classes.count)
@@ -88,7 +88,7 @@ struct TrainingLoop {
   }
 }
 
-extension Arm {
+extension TrainingSettings {
   /// Returns the name of an epoch in messages, such as `epoch 2/4` for the index 1.
   func title(ofEpoch index: Int) -> String {
     "epoch \(index + 1)/\(epochs)"

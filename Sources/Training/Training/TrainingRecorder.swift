@@ -83,13 +83,13 @@ final class TrainingRecorder {
 
   /// - Parameter epochs: the number of completed epochs, and the completed fraction of the current one.
   func report(epochs: Double, _ description: String) {
-    let fraction = epochs / Double(branch.arm.epochs)
+    let fraction = epochs / Double(branch.settings.epochs)
     reporter.report(fractions.lowerBound + fraction * (fractions.upperBound - fractions.lowerBound), description)
   }
 
   /// Reports the epochs so far, except the last one of the training, which gets the results of the completed model.
   func report(_ epochs: [EpochResult]) {
     guard checkpoints != nil else { return }
-    reporter.delegate.didFinish(branch.arm.isComplete(after: epochs) ? epochs.dropLast() : epochs)
+    reporter.delegate.didFinish(branch.settings.isComplete(after: epochs) ? epochs.dropLast() : epochs)
   }
 }

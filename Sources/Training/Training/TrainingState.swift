@@ -38,17 +38,17 @@ package struct TrainingState {
     let network = trial.network
     let parameters = network.initialParameters(
       seed: trial.weightSeed, pretrained: weights,
-      lastLayer: trial.arm.lastLayerInit == .uniform ? .fanInUniform : .nearZero)
+      lastLayer: trial.settings.lastLayerInit == .uniform ? .fanInUniform : .nearZero)
     self.init(of: trial, network: network, parameters: parameters)
   }
 
   /// Creates the state before the first step from some initial parameters.
   init(of trial: Trial, network: Network, parameters: Parameters) {
     self.parameters = parameters
-    optimizer = trial.arm.newOptimizer
-    if trial.arm.averageDecay > 0 {
-      let values = parameters.values(of: trial.arm.updatedParameterNames(of: network))
-      average = WeightAverage(decay: trial.arm.averageDecay, values: values)
+    optimizer = trial.settings.newOptimizer
+    if trial.settings.averageDecay > 0 {
+      let values = parameters.values(of: trial.settings.updatedParameterNames(of: network))
+      average = WeightAverage(decay: trial.settings.averageDecay, values: values)
     }
     random = RandomGenerator(seed: RandomGenerator.derive(trial.seed, "order"))
   }

@@ -9,7 +9,7 @@ import Studies
 /// The update of a model's parameters for one batch.
 struct TrainingStep {
   private let network: Network
-  private let arm: Arm
+  private let settings: TrainingSettings
   private let seed: UInt64
   private let trainableNames: [String]
   private let learningRateFactors: [String: Double]
@@ -28,14 +28,15 @@ struct TrainingStep {
   init(trial: Trial, network: Network, loader: DataLoader, usesMixedPrecision: Bool) {
     self.network = network
     self.usesMixedPrecision = usesMixedPrecision
-    arm = trial.arm
+    settings = trial.settings
     seed = trial.seed
-    stepCount = arm.epochs * loader.batchCount
-    trainableNames = arm.trainableLayers.parameterNames(of: network)
-    learningRateFactors = arm.learningRateMultipliers.factors(for: network)
+    stepCount = settings.epochs * loader.batchCount
+    trainableNames = settings.trainableLayers.parameterNames(of: network)
+    learningRateFactors = settings.learningRateMultipliers.factors(for: network)
     let images = loader.trainingImages
-    let weights = arm.classWeights.values(classIndices: images.classIndices, classCount: images.format.classes.count)
-    classWeights = arm.classWeights == .equal ? nil : weights
+    let weights = settings.classWeights.values(
+      classIndices: images.classIndices, classCount: images.format.classes.count)
+    classWeights = settings.classWeights == .equal ? nil : weights
     reweighting = loader.reweighting
   }
 
@@ -67,7 +68,7 @@ struct TrainingStep {
     let gradients = namedGradients(of: loss, parameters)
     state.groupLogWeights = reweightedLoss(on: batch, in: state)?.updatedLogWeights(
       logits: pass.outputs.logits, classes: classes)
-    let rate = arm.learningRate * arm.learningRateSchedule.factor(step: step, of: stepCount)
+    let rate = settings.learningRate * settings.learningRateSchedule.factor(step: step, of: stepCount)
     state.optimizer.update(&state.parameters, gradients: consume gradients) { [learningRateFactors] name in
       rate * learningRateFactors[name, default: 1]
     }
@@ -82,7 +83,7 @@ struct TrainingStep {
 
   private func namedGradients(of loss: Tensor, _ parameters: Parameters) -> [(name: String, gradient: Tensor)] {
     var gradients = gradient(of: loss, wrt: trainableNames.map { parameters[$0] }, isDifferentiable: false)
-    if arm.maxGradientNorm > 0 { gradients = clipped(gradients, maxNorm: arm.maxGradientNorm) }
+    if settings.maxGradientNorm > 0 { gradients = clipped(gradients, maxNorm: settings.maxGradientNorm) }
     return zip(trainableNames, gradients).map { (name: $0, gradient: $1) }
   }
 
@@ -107,7 +108,7 @@ struct TrainingStep {
   }
 
   private func reweightedLoss(on batch: DataLoader.Batch, in state: TrainingState) -> (any ReweightedLoss)? {
-    reweighting?.loss(on: batch.indices, logWeights: state.groupLogWeights, labelSmoothing: arm.labelSmoothing)
+    reweighting?.loss(on: batch.indices, logWeights: state.groupLogWeights, labelSmoothing: settings.labelSmoothing)
   }
 
   private func forwardPass(_ parameters: Parameters, _ batch: DataLoader.Batch, in state: TrainingState) -> ForwardPass
@@ -115,11 +116,11 @@ struct TrainingStep {
     let step = state.optimizer.state.steps
     let loss: any ClassificationLoss =
       reweightedLoss(on: batch, in: state)
-      ?? arm.classificationLoss.loss(
-        classWeights: classWeights, labelSmoothing: arm.labelSmoothing, offsets: batch.logitOffsets)
+      ?? settings.classificationLoss.loss(
+        classWeights: classWeights, labelSmoothing: settings.labelSmoothing, offsets: batch.logitOffsets)
     let objective = Objective(classification: loss, terms: batch.mitigations.compactMap(\.applied.lossTerm))
     let mode = TrainingMode(
-      seed: RandomGenerator.derive(seed, "step", "\(step)"), freezesBatchNorm: arm.batchNorm == .frozen,
+      seed: RandomGenerator.derive(seed, "step", "\(step)"), freezesBatchNorm: settings.batchNorm == .frozen,
       usesMixedPrecision: usesMixedPrecision)
     let outputs = batch.input.outputs(
       of: network, parameters, layers: objective.layers, needsInputGradients: objective.needsInputGradients,

@@ -36,7 +36,7 @@ final class ProgressReporter {
 
   init(delegate: any TrainerDelegate, trial: Trial) {
     self.delegate = delegate
-    sharesFeatures = trial.arm.isPretrained
+    sharesFeatures = trial.settings.isPretrained
     sharesTestImages = trial.fold == nil
   }
 

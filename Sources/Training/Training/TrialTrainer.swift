@@ -36,7 +36,7 @@ package struct TrialTrainer {
 
   package init(trial: Trial, images: TrialImages, pretrained weights: PretrainedWeights? = nil, directory: URL) {
     self.trial = trial
-    self.images = trial.arm.retrainsLastLayer ? images.halvingValidation(seed: trial.imageSeed) : images
+    self.images = trial.settings.retrainsLastLayer ? images.halvingValidation(seed: trial.imageSeed) : images
     self.weights = weights
     self.directory = directory
     stagingDirectory = directory
@@ -67,7 +67,7 @@ package struct TrialTrainer {
       }
       for index in trainers.indices {
         // The test takes too long to follow every epoch, unless a pruner compares the epochs of several trials.
-        if trial.arm.firstPrunableEpoch != nil { trainers[index].validator.swapTest = validator.swapTest }
+        if trial.settings.firstPrunableEpoch != nil { trainers[index].validator.swapTest = validator.swapTest }
         try timer.measure(.training) { try trainers[index].train(usesMixedPrecision: usesMixedPrecision) }
       }
       result = try timer.measure(.evaluation) { try evaluate(trainers, features, validator) }
@@ -99,7 +99,7 @@ package struct TrialTrainer {
       branch: index, of: trial, checkpoints: Checkpoints(directory: directory), minInterval: checkpointInterval,
       reporter: features.progress)
     var validator = validator
-    if !trial.arm.comparesEpochs, trial.arm.firstPrunableEpoch == nil { validator.measuresRobustness = false }
+    if !trial.settings.comparesEpochs, trial.settings.firstPrunableEpoch == nil { validator.measuresRobustness = false }
     return try BranchTrainer(
       trial.branches[index], images: images, pretrained: weights, features: features, recorder: recorder,
       validator: validator)
@@ -112,14 +112,14 @@ package struct TrialTrainer {
     features.progress.reportEvaluation(on: "validation images")
     let fit = try ModelFitting(trial: trial, images: images, features: features).fit(trainers)
     var epochs = trainers[0].state.epochs
-    let kept = trial.arm.keptEpoch(of: epochs) ?? 0
+    let kept = trial.settings.keptEpoch(of: epochs) ?? 0
     var completed = try validator.result(
       of: fit.validatedBranches, fit.validationLogits, by: fit.model.rule, validationLoss: epochs[kept].validationLoss,
       training: (epochs[kept].trainingLoss, epochs[kept].trainingAccuracy))
     completed.gradientNorms = epochs[kept].gradientNorms
     // The completed model may have several branches, a new head or another threshold. If epochs are compared, their
     // results must stay those by which the kept one was chosen.
-    if !trial.arm.comparesEpochs { epochs[kept] = completed }
+    if !trial.settings.comparesEpochs { epochs[kept] = completed }
     delegate.didFinish(epochs)
     var model = fit.model
     model.trainingImages = trainingImages
@@ -152,7 +152,7 @@ package struct TrialTrainer {
     _ model: TrainedModel, _ features: StoredFeatures, _ validator: Validator, preparation: ModelPreparation
   ) throws -> TrialResult {
     var tester = Tester(
-      model, classificationLoss: trial.arm.classificationLoss.loss(), evaluation: trial.experiment.evaluation,
+      model, classificationLoss: trial.settings.classificationLoss.loss(), evaluation: trial.experiment.evaluation,
       isCancelled: delegate.isCancelled)
     tester.shared = validator.shared
     tester.willEvaluate = features.progress.reportEvaluation
@@ -182,7 +182,7 @@ package struct TrialTrainer {
     let donors = RegionDonors(features.batches(.training, of: images.sets), selection: .all)
     let context = editContext(for: model, unedited, features, shared, donors) {
       var plain = trial
-      plain.arm.mitigations = []
+      plain.settings.mitigations = []
       return try ModelPreparation(plain, images: images, pretrained: weights, features: features)
     }
     return try steps.map { try $0.run(context) }
@@ -216,7 +216,7 @@ package struct TrialTrainer {
     let format = test.images.format
     let hasExamples = format.segments.isEmpty || images.training.hasMask.contains(true)
     let region = trial.experiment.source.region
-    let canLocate = hasExamples && trial.arm.canPredictRegions(with: trial.baseNetwork, from: region)
+    let canLocate = hasExamples && trial.settings.canPredictRegions(with: trial.baseNetwork, from: region)
 
     func source(_ input: BatchedImages) -> SwapTest.Source {
       let locate: SwapTest.Localizer = { indices in
@@ -239,6 +239,6 @@ extension Trial {
   package var runsSwapTest: Bool {
     let region = experiment.source.region
     return experiment.evaluates(.swapAccuracy)
-      && (region != .attention || arm.canPredictRegions(with: baseNetwork, from: region))
+      && (region != .attention || settings.canPredictRegions(with: baseNetwork, from: region))
   }
 }

@@ -42,10 +42,10 @@ package final class WeightsCache: Sendable {
   }
 
   private func contents(for trial: Trial, remoteData: (_ name: String) throws -> RemoteData?) throws -> Contents? {
-    guard let file = trial.arm.weights else { return nil }
+    guard let file = trial.settings.weights else { return nil }
     let network = trial.baseNetwork
     let key = Key(
-      file: file, model: trial.arm.model, inputSizes: network.inputShape.sizes, classCount: network.classCount)
+      file: file, model: trial.settings.model, inputSizes: network.inputShape.sizes, classCount: network.classCount)
     if let contents = latest.withLock({ $0?.key == key ? $0?.contents : nil }) { return contents }
     let contents: Contents
     do {

@@ -34,7 +34,7 @@ final class PausingRunner: TrialRunner {
     guard isDue else { return try runner.run(session) }
     let trial = try Trial(payload: session.payload)
     // Each epoch is validated, and the model is tested in some more batches.
-    let chosenBatch = Int(fraction * Double(trial.stepCount + 2 * trial.arm.epochs + 6))
+    let chosenBatch = Int(fraction * Double(trial.stepCount + 2 * trial.settings.epochs + 6))
     let batches = Mutex(0)
     var pausing = runner
     pausing.didFinishBatch = { session in

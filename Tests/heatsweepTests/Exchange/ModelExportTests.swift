@@ -76,8 +76,9 @@ extension EndToEndTests {
       let exported = try #require(try Pipeline(contentsOf: sandbox.root.appending(path: "own.heatsweep")).meanNetwork())
       let experiment = try StudyFile.load(path: writeStudy(model: "own.heatsweep").path).study.experiments[0]
       let arm = experiment.arms[0]
-      let network = try arm.backbone(for: experiment.source.format)
-      let parameters = network.initialParameters(seed: 1, pretrained: try #require(arm.weights).read(for: network))
+      let network = try arm.settings.backbone(for: experiment.source.format)
+      let parameters = network.initialParameters(
+        seed: 1, pretrained: try #require(arm.settings.weights).read(for: network))
       let images = TensorRecipe([2, 105, 135, 1], seed: 2).tensor
       #expect(network(images, parameters).logits.array == exported.network(images, exported.parameters).logits.array)
     }

@@ -6,21 +6,22 @@ extension Experiment {
   /// Returns the fields that an arm of the study file leaves out, with the defaults that it has got for them. A default
   /// that differs between the arm's grid points or choices cannot be written.
   func unwrittenDefaults(of fields: YAMLFields, inheriting study: YAMLFields) throws -> YAMLFields {
-    let configurations = alternatives.filter { $0.baseName == fields["name"] }
+    let configurations = namedAlternatives.filter { $0.arm.baseName == fields["name"] }
     var defaults: YAMLFields = [:]
     for setting in ArmSetting.all where fields[setting.name] == nil && study[setting.name] == nil {
-      let used = configurations.filter { $0.uses(setting) }
-      let texts = Set(try used.map { try $0.defaultText(of: setting, for: source.format) })
+      let used = configurations.filter { $0.settings.uses(setting) }
+      let texts = Set(try used.map { try $0.settings.defaultText(of: setting, in: $0.arm.search, for: source.format) })
       if texts.count == 1 { defaults[setting.name] = texts.first ?? nil }
     }
     return defaults
   }
 }
 
-extension Arm {
+extension TrainingSettings {
   /// Returns the value of a setting that has its default, as YAML; `nil` if there is no way to write it.
-  fileprivate func defaultText(of setting: ArmSetting, for format: ImageFormat) throws -> String? {
-    let values = setting.columns.map { $0.valueInArm(self)?.description.replacing("+", with: ", ") ?? "" }
+  fileprivate func defaultText(of setting: ArmSetting, in search: ArmSearch, for format: ImageFormat) throws -> String?
+  {
+    let values = setting.columns.map { $0.value(self, search)?.description.replacing("+", with: ", ") ?? "" }
     return switch setting.name {
     case "weights": "auto"
     case "target_layers": yamlList(try model.network(for: format).attributionLayers)

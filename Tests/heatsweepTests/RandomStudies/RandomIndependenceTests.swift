@@ -46,7 +46,7 @@ import TrialResults
     let outcome = try worker.train(trial).map { Outcome($0.result) }
     let sets = try ImageSets(ImageSets.Source(of: trial), from: datasets)
     // The Winograd convolutions of this network round the stored features of an image by the others in its batch.
-    let keepsPixels = text.contains("model: compact") && trial.arm.trainableLayers != .all
+    let keepsPixels = text.contains("model: compact") && trial.settings.trainableLayers != .all
     guard try outcomeAlone(on: sets.withOtherTestImages(keepingPixels: keepsPixels)) != outcome else { return }
     let cause = try outcomeAlone(on: sets) == outcome ? "its test images" : "the earlier trials \(others.map(\.id))"
     Issue.record("\(trial.id) depends on \(cause):\n\(text)")

@@ -81,7 +81,7 @@ import Testing
     let isSeen = seen.mask(in: source.format).flatMap { repeatElement($0, count: channels) }
     let pixels = images.map { zip($0.pixels(of: 0, channels: channels), isSeen).filter(\.1).map(\.0) }
     #expect(pixels[0] == pixels[1], "\(file.text)")
-    let cropping = trials.first { $0.arm.mitigations.contains { $0.centerBox != nil && $0.type == .secondPass } }
+    let cropping = trials.first { $0.settings.mitigations.contains { $0.centerBox != nil && $0.type == .secondPass } }
     guard let trial = cropping, let model = try InProcessWorker(in: sandbox, datasets: datasets).train(trial)?.model
     else { return }
     let decisions = try images.map { try model.decisions(for: ImageBatch($0, 0..<1))[0].probabilities }

@@ -78,7 +78,7 @@ private struct StudyVariants {
   }
 
   private func identities(of arm: YAMLFields, in trials: [Trial]) -> [String] {
-    trials.filter { $0.arm.baseName == arm["name"] }.map(\.identity)
+    trials.filter { $0.armBaseName == arm["name"] }.map(\.identity)
   }
 
   /// Writes one default at a time, since the others would hide what follows from it.
@@ -132,7 +132,8 @@ private struct StudyVariants {
         let name = edit[0]
         guard let edited = try? study(with: [fields.setting(name, to: edit[1])]) else { continue }
         let others = ArmSetting.all.filter { $0.name != name && !Self.followers[name, default: []].contains($0.name) }
-        for arm in edited.experiments[0].alternatives {
+        for (whole, settings) in edited.experiments[0].namedAlternatives {
+          let arm = Arm(name: whole.name, search: whole.search, alternatives: [settings])
           let changed = originals.map { original in others.filter { !arm.hasSame($0, as: original) }.map(\.name) }
           #expect(changed.contains([]), "\(edit) in \(fields)")
         }

@@ -130,10 +130,10 @@ final class RandomStudyRun {
     let records = try StudyDirectory(sandbox.output).records
     try require(records.allSatisfy { $0.result != nil }, "a trial has no result: \(run.errors)")
     let tested = Set(
-      records.filter { $0.state == .done }.map { [$0.trial.experiment.name, $0.trial.arm.name, "\($0.trial.round)"] })
+      records.filter { $0.state == .done }.map { [$0.trial.experiment.name, $0.trial.armName, "\($0.trial.round)"] })
     for trial in records.filter({ $0.state == .pruned }).map(\.trial) {
       try require(
-        !tested.contains([trial.experiment.name, trial.arm.name, "\(trial.round)"]),
+        !tested.contains([trial.experiment.name, trial.armName, "\(trial.round)"]),
         "\(trial.id) is pruned without its other folds")
       try require(!sandbox.text("output/images.csv").contains(trial.id), "\(trial.id) is pruned, but was tested")
     }
@@ -214,9 +214,9 @@ final class RandomStudyRun {
     guard file.study["external"] != nil, record.isIncluded else { return }
     let external = all.filter { $0["trial_id"] == trial.id && $0["test_set"] != "internal" }
     try requirePredictions(by: draw.one(of: models), of: "external/images.csv", external)
-    let mean = all.filter { $0["trial_id"] == "\(trial.experiment.name)-\(trial.arm.name)-mean" }
+    let mean = all.filter { $0["trial_id"] == "\(trial.experiment.name)-\(trial.armName)-mean" }
     guard !mean.isEmpty else { return }
-    for model in try exportedModels(["--experiment", trial.experiment.name, "--arm", trial.arm.name]) {
+    for model in try exportedModels(["--experiment", trial.experiment.name, "--arm", trial.armName]) {
       try requirePredictions(by: model, of: "external/images.csv", mean)
     }
   }

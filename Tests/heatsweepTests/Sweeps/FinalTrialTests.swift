@@ -45,8 +45,8 @@ extension EndToEndTests {
       let searches = results.records.filter { !$0.trial.isFinal }
       let finals = results.records.filter(\.trial.isFinal)
       for record in finals where record.state == .done {
-        let name = record.trial.arm.name
-        let winner = Ranking(searches, in: results.study.experiments[0]).best { $0.name == name }
+        let name = record.trial.armName
+        let winner = Ranking(searches, in: results.study.experiments[0]).best { $0.armName == name }
         #expect(record.trial.sampledValues == winner?.trials[0].trial.sampledValues ?? [:])
         #expect(!searches.map(\.trial.seed).contains(record.trial.seed))
         #expect(try results.ensembleMembers(experiment: nil, arm: name).allSatisfy(\.trial.isFinal))
@@ -123,7 +123,7 @@ extension EndToEndTests {
       try first.waitForExit()
       let (finals, log) = try run()
       #expect(
-        finals.map(\.trial.arm.name).sorted() == ["a", "a", "a", "b", "b", "b", "probe"]
+        finals.map(\.trial.armName).sorted() == ["a", "a", "a", "b", "b", "b", "probe"]
           && finals.allSatisfy(\.isIncluded))
       #expect(log.contains("winner of b: {augmentation.noise: ") && log.contains(/3\s+models\s+per\s+arm/), "\(log)")
     }
@@ -159,7 +159,7 @@ extension EndToEndTests {
       let first = try run().finals.map(\.result)
       // The list changes the name of the arm, and the new trials are inserted before the final ones.
       try write(arms: "{name: a, batch_size: [2, 4], \(search)}", trials: 2, "final_trials: 2")
-      #expect(try run().finals.filter { $0.trial.arm.name == "a-batch_size_4" }.map(\.result) == first)
+      #expect(try run().finals.filter { $0.trial.armName == "a-batch_size_4" }.map(\.result) == first)
     }
 
     @Test func `final trials without a result are dropped if their search continues`() throws {
@@ -191,12 +191,15 @@ extension EndToEndTests {
       try write(arms: "{name: a, \(space)}", "")
       let printed = try #require(try run().log.firstMatch(of: /winner of a: (.*)\n/)).1
       let results = try StudyDirectory(sandbox.output)
-      let winner = try #require(Ranking(results.records, in: results.study.experiments[0]).configurations.first).arm
+      let winner = try #require(Ranking(results.records, in: results.study.experiments[0]).configurations.first).trials[
+        0
+      ].trial.settings
       try write(arms: "{name: a, \(space), start_from: [\(printed)]}", "seed: 2")
-      let next = try StudyFile(path: sandbox.root.appending(path: "small.yaml").path).unresolved.trials()[0]
-      #expect(next.sampledValues.count == 5 && abs(next.arm.learningRate / winner.learningRate - 1) < 1e-3)
+      let next = try StudyFile.load(path: sandbox.root.appending(path: "small.yaml").path).study.trials()[0]
+      #expect(next.sampledValues.count == 5 && abs(next.settings.learningRate / winner.learningRate - 1) < 1e-3)
       #expect(
-        next.arm.averageDecay == winner.averageDecay && next.arm.learningRateSchedule == winner.learningRateSchedule)
+        next.settings.averageDecay == winner.averageDecay
+          && next.settings.learningRateSchedule == winner.learningRateSchedule)
     }
 
     @Test func `cancelled arm trains no final trials`() throws {

@@ -26,7 +26,7 @@ extension EndToEndTests {
 
 struct TrialOrderTests {
   private func orderedIDs(_ text: String) throws -> [String] {
-    let trials = try StudyFile(text: text, name: "study").unresolved.trials()
+    let trials = try StudyFile.parse(text: text, name: "study").trials()
     return trials.trainingOrder.map { trials[$0].id }
   }
 

@@ -67,7 +67,7 @@ package enum TrialCancellation {
         return trial
       }
     case .arm(let arm):
-      try study.requireKnown("arm", arm, among: study.records.map(\.trial.arm.name).uniqued())
+      try study.requireKnown("arm", arm, among: study.records.map(\.trial.armName).uniqued())
       let unfinished = study.unfinishedTrials(of: arm)
       guard !unfinished.isEmpty else { throw HeatsweepError("\(path): all trials of '\(arm)' have already finished") }
       return unfinished
@@ -79,6 +79,6 @@ extension StudyDirectory {
   fileprivate var hasFinalTrials: Bool { study.experiments.contains { $0.finalTrials != nil } }
 
   fileprivate func unfinishedTrials(of arm: String) -> [StoredTrial] {
-    stored.trials.filter { !$0.state.isFinal && allRecords[$0.number].trial.arm.name == arm }
+    stored.trials.filter { !$0.state.isFinal && allRecords[$0.number].trial.armName == arm }
   }
 }

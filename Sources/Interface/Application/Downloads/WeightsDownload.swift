@@ -12,10 +12,8 @@ import Terminal
 package enum WeightsDownload {
   /// Downloads the models and weights that a study file names, except for local files and earlier downloads.
   static func fetchMissing(for file: StudyFile) throws {
-    let arms = file.unresolved.experiments.flatMap(\.alternatives)
-    let transformers = arms.compactMap { if case .unreadTransformer(let name) = $0.model { name } else { nil } }
-    try fetchMissingModels(transformers, relativeTo: file.directory)
-    try fetchMissing(arms.compactMap { $0.weights?.path }.filter { !exists($0, relativeTo: file.directory) })
+    try fetchMissingModels(file.outline.models, relativeTo: file.directory)
+    try fetchMissing(file.outline.weights.filter { !exists($0, relativeTo: file.directory) })
   }
 
   /// Downloads some `PretrainedModel`s, except for folders and earlier downloads. Other names are ignored.

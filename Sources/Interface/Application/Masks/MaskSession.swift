@@ -76,11 +76,12 @@ package struct MaskSession {
     let datasets = cache.makeDatasetStore()
     let currentFile = try source.loadOrCreateFile(usesPseudoMasks: false, datasets: datasets)
     try WeightsDownload.fetchMissing([PatchFeatures.weightsRepository])
-    let directory = URL(filePath: output ?? PseudoMaskManifest.directoryPrefix + currentFile.unresolved.name)
+    let directory = URL(filePath: output ?? PseudoMaskManifest.directoryPrefix + currentFile.outline.name)
     let file = try withoutEarlierMasks(currentFile, from: directory)
     let experiment = try file.resolvedExperiment(
       of: experimentName, with: datasets, skippingDamagedFiles: source.skipsDamagedFiles)
-    let images = try images(of: experiment, seed: file.unresolved.imageSeed(of: experiment), datasets: datasets)
+    let images = try images(
+      of: experiment, seed: experiment.imageSeed(inStudyWith: file.outline.seed), datasets: datasets)
     return Job(studyFile: file, experiment: experiment, images: images, directory: directory)
   }
 
@@ -149,7 +150,7 @@ package struct MaskSession {
     let renaming = job.experiment.arms.contains { $0.name == "center" } ? "rename the arm `center`, " : ""
     let edit = "set \(fields) in `data` of \(job.studyFile.name)\(replaced), \(region)\(renaming)and "
     // The results without these masks stay in their directory.
-    let output = StudyDirectory.defaultName(study: "\(job.studyFile.unresolved.name)-masks")
+    let output = StudyDirectory.defaultName(study: "\(job.studyFile.outline.name)-masks")
     let doubt = isGuess ? "They show the most salient object, which in scans is rarely the organ. " : ""
     return """
       masks of \(nonEmptyCount) of \(job.images.imageCount.counted("image")): \

@@ -40,7 +40,7 @@ package struct ModelExport {
 
   private var name: String {
     let trial = members[0].trial
-    return members.count == 1 ? trial.id : "\(trial.experiment.name)-\(trial.arm.name)"
+    return members.count == 1 ? trial.id : "\(trial.experiment.name)-\(trial.armName)"
   }
 
   private var metadata: [String: String] {
@@ -156,8 +156,8 @@ package struct ModelExport {
     metadata.merge(pipeline.trainingImages.metadata) { $1 }
     metadata["model"] = network.name
     metadata["size"] = preprocessing.sizeDescription
-    let arm = members[0].trial.arm
-    if arm.model.hasGlobalPool, !arm.poolsRegions { metadata["global_pool"] = arm.globalPool.rawValue }
+    let settings = members[0].trial.settings
+    if settings.model.hasGlobalPool, !settings.poolsRegions { metadata["global_pool"] = settings.globalPool.rawValue }
     metadata["classes"] = String(decoding: try JSONEncoder().encode(pipeline.classes), as: UTF8.self)
     metadata["intensities"] = preprocessing.intensityDescription
     return metadata

@@ -32,7 +32,7 @@ extension StudyDirectory {
       self = latest
     } else {
       // Only the name is read from the study file, since its images and weights may be missing.
-      let output = URL(filePath: Self.defaultName(study: try StudyFile(path: path).unresolved.name))
+      let output = URL(filePath: Self.defaultName(study: try StudyFile(path: path).outline.name))
       guard Self.containsStudy(output) else { throw Self.missingStudyError(path, in: output.relativePath) }
       try self.init(output)
     }

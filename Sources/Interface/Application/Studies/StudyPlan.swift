@@ -52,7 +52,7 @@ struct StudyPlan {
       """
     let memoryLine = "Memory on the CPU: \(note ?? "about \(memory.withCPU.formattedBytes) per worker")"
     var lines = [heading, memoryLine] + study.foldNotes + searchNotes
-    if trials.contains(where: { !$0.arm.rungs.isEmpty }) {
+    if trials.contains(where: { !$0.settings.rungs.isEmpty }) {
       lines.append("These figures are without pruning, which usually saves more than half of the time.")
     }
     lines += [""] + table.lines
@@ -77,7 +77,7 @@ struct StudyPlan {
     let cells = keys.uniqued().map { key in
       let labels = zip(keys, rows).filter { $0.0 == key }.map(\.1)
       let row = labels[0]
-      let sampled = row.arm.searchSpace.dimensions.map(\.name).uniqued().joined(separator: ", ")
+      let sampled = row.arm.search.space.dimensions.map(\.name).uniqued().joined(separator: ", ")
       return key + [sampled, "\(labels.flatMap(\.trials).count)", labels.map(\.seconds).reduce(0, +).roughDuration]
     }
     return TextTable(

@@ -49,7 +49,7 @@ package struct StudySource {
     let filePath = isFolderOfImages ? folder.filePath : path
     // A pipe can be read only once.
     guard let mode = URL(filePath: filePath).fileStatus?.st_mode, mode & S_IFMT != S_IFIFO else { return nil }
-    return (try? StudyFile(path: filePath)).map { StudyDirectory.defaultName(study: $0.unresolved.name) }
+    return (try? StudyFile(path: filePath)).map { StudyDirectory.defaultName(study: $0.outline.name) }
   }
 
   /// Returns the study file, which is written first if the path is a folder of images.
@@ -104,7 +104,7 @@ package struct StudySource {
   /// - Parameter output: the output directory; `nil` for the default one.
   package func load(_ file: StudyFile, output: String?, datasets: DatasetStore) throws -> StudyRun {
     try WeightsDownload.fetchMissing(for: file)
-    let directory = URL(filePath: output ?? StudyDirectory.defaultName(study: file.unresolved.name))
+    let directory = URL(filePath: output ?? StudyDirectory.defaultName(study: file.outline.name))
     let study = try file.resolved(
       with: datasets, skippingDamagedFiles: skipsDamagedFiles, continuing: StudyRun.storedStudy(in: directory))
     try validateExternalTestSets(of: study, datasets: datasets)

@@ -40,7 +40,7 @@ extension Trial {
     return common
       + otherSettings.map { setting in
         // All values of a hyperparameter must have one type, so a setting that does not apply is logged as 0 or "none".
-        switch setting.valueInArm(arm) {
+        switch setting.value(in: self) {
         case .number(let number): (setting.name, .number(number))
         case .text(let text): (setting.name, .text(text))
         case nil: (setting.name, setting.isNumeric ? .number(0) : .text("none"))
@@ -50,24 +50,24 @@ extension Trial {
 
   private var commonHyperparameters: [(name: String, value: HyperparameterValue)] {
     // A linear probe is fitted without epochs or minibatches, so these settings do not apply.
-    let epochs = arm.isLinearProbe ? 0 : arm.epochs
-    let batchSize = arm.isLinearProbe ? 0 : arm.batchSize
+    let epochs = settings.isLinearProbe ? 0 : settings.epochs
+    let batchSize = settings.isLinearProbe ? 0 : settings.batchSize
     return [
-      ("experiment", .text(experiment.name)), ("arm", .text(arm.name)), ("replicate", .number(Double(replicate))),
+      ("experiment", .text(experiment.name)), ("arm", .text(armName)), ("replicate", .number(Double(replicate))),
       // The seed is a string, since TensorBoard stores numbers as Float64, which cannot represent all 64-bit seeds.
-      ("seed", .text("\(seed)")), ("model", .text(arm.model.name)),
-      ("trainable_layers", .text(arm.trainableLayers.rawValue)), ("optimizer", .text(arm.optimizer.rawValue)),
-      ("learning_rate", .number(arm.learningRate)), ("epochs", .number(Double(epochs))),
-      ("batch_size", .number(Double(batchSize))), ("classification_loss", .text(arm.classificationLoss.rawValue)),
-      ("mitigation", .text(arm.mitigationText(\.type.name))),
-      ("mitigation_method", .text(arm.mitigationText(\.method.rawValue))),
-      ("mitigation_mask", .text(arm.mitigationText(\.mask.rawValue))),
-      ("mitigation_weight", .number(arm.mitigationWeight ?? 0)),
+      ("seed", .text("\(seed)")), ("model", .text(settings.model.name)),
+      ("trainable_layers", .text(settings.trainableLayers.rawValue)), ("optimizer", .text(settings.optimizer.rawValue)),
+      ("learning_rate", .number(settings.learningRate)), ("epochs", .number(Double(epochs))),
+      ("batch_size", .number(Double(batchSize))), ("classification_loss", .text(settings.classificationLoss.rawValue)),
+      ("mitigation", .text(settings.mitigationText(\.type.name))),
+      ("mitigation_method", .text(settings.mitigationText(\.method.rawValue))),
+      ("mitigation_mask", .text(settings.mitigationText(\.mask.rawValue))),
+      ("mitigation_weight", .number(settings.mitigationWeight ?? 0)),
     ]
   }
 }
 
-extension Arm {
+extension TrainingSettings {
   /// Returns one setting of each mitigation, joined by `+`; the text `none` for an arm without mitigations.
   fileprivate func mitigationText(_ setting: (MitigationSettings) -> String) -> String {
     mitigations.isEmpty ? "none" : mitigations.map(setting).joined(separator: "+")

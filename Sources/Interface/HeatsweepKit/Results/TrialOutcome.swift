@@ -30,7 +30,7 @@ public struct TrialOutcome: Sendable {
   init(_ record: TrialRecord, in directory: StudyDirectory, table: OutcomeTable) {
     id = record.trial.id
     experiment = record.trial.experiment.name
-    arm = record.trial.arm.name
+    arm = record.trial.armName
     replicate = record.trial.replicate
     exclusionReason = record.state == .pending ? "not finished" : record.exclusionReason
     var metrics: [String: Double] = [:]

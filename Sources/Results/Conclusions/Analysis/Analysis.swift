@@ -33,7 +33,7 @@ package struct Analysis: Sendable {
       return zip(experiment.arms, titles(experiment.arms)).map { arm, title in
         ArmAnalysis(
           arm, legend: ArmAnalysis.Legend(title: title, styleIndex: styleIndices[arm.name, default: 0]), in: experiment,
-          records: sorted.filter { $0.trial.experiment.name == experiment.name && $0.trial.arm.name == arm.name },
+          records: sorted.filter { $0.trial.experiment.name == experiment.name && $0.trial.armName == arm.name },
           table: table, winner: leaderboard.winner(of: arm))
       }
     }
@@ -80,11 +80,11 @@ package struct Analysis: Sendable {
   private static func rankedArms(in labels: [Leaderboard]) -> [String] {
     let names = labels.flatMap(\.experiment.arms).map(\.name).uniqued()
     let best = labels.map(\.ranking).flatMap { ranking in
-      ranking.configurations.uniqued(by: \.arm.name).filter { own in ranking.best { $0.name == own.arm.name } != nil }
+      ranking.configurations.uniqued(by: \.armName).filter { own in ranking.best { $0.armName == own.armName } != nil }
     }
-    guard labels.count > 1 else { return (best.map(\.arm.name) + names.sorted()).uniqued() }
+    guard labels.count > 1 else { return (best.map(\.armName) + names.sorted()).uniqued() }
     func key(of name: String) -> (Double, Double, String) {
-      let own = best.filter { $0.arm.name == name }
+      let own = best.filter { $0.armName == name }
       return (-own.map(\.value).reduce(0, +), own.compactMap(\.loss).reduce(0, +), name)
     }
     return names.map(key).sorted(by: <).map(\.2)

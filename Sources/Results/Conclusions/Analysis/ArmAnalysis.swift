@@ -79,7 +79,7 @@ package struct ArmAnalysis: Sendable {
   /// tested on. This happens in a cross-validation, where the validation images are also the test images.
   package var isOptimistic: Bool { winner != nil && testSet == nil && source.foldCount != nil }
 
-  /// Whether `Arm.usesPredictedRegion` is true for at least one of the configurations that the arm can train.
+  /// Whether `TrainingSettings.usesPredictedRegion` is true for any of the arm's alternatives.
   package var hasModelsThatClassifyRegions: Bool { settings.alternatives.contains(where: \.usesPredictedRegion) }
 
   /// Returns the metric's value for each included model, leaving out the models for which it is undefined.
@@ -103,12 +103,12 @@ package struct ArmAnalysis: Sendable {
   /// Returns whether the models get the same pixels after the edit that a metric is about, so that it cannot mislead
   /// them.
   package func cannotSeeEdit(of metric: Metric) -> Bool {
-    metric.quantity.requirement == .objects && !included.isEmpty && included.allSatisfy(\.trial.arm.seesOnlyCenter)
+    metric.quantity.requirement == .objects && !included.isEmpty && included.allSatisfy(\.trial.settings.seesOnlyCenter)
   }
 
   /// The number of included models, of which equal ones count once.
   package var modelCount: Int {
-    included.uniqued { $0.trial.arm.isDeterministic ? $0.trial.fold ?? 0 : $0.trial.replicate }.count
+    included.uniqued { $0.trial.settings.isDeterministic ? $0.trial.fold ?? 0 : $0.trial.replicate }.count
   }
 
   /// Returns whether the arm has separate values of the metric for at least two models. This is false for a metric that

@@ -143,7 +143,7 @@ package struct ArmComparison: Sendable {
   fileprivate static func minPatientCount(for margin: Double) -> Double { (3 / margin).rounded() }
 
   /// Whether further seeds would give other models.
-  package var gainsFromSeeds: Bool { !(arm.included + reference.included).allSatisfy(\.trial.arm.isDeterministic) }
+  package var gainsFromSeeds: Bool { !(arm.included + reference.included).allSatisfy(\.trial.settings.isDeterministic) }
 
   /// Whether the arm leads only as it must: its reference is misled by an edit that the arm cannot see.
   package var isBetterByConstruction: Bool {

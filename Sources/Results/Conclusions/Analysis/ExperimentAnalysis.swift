@@ -350,7 +350,7 @@ package struct ExperimentAnalysis: Sendable {
 
   /// Returns the models of an arm that `heatsweep predict` averages into an ensemble.
   package func members(of arm: ArmAnalysis) -> [TrialRecord] {
-    leaderboard.ranking.best { $0.name == arm.name }.map(leaderboard.ensemble) ?? []
+    leaderboard.ranking.best { $0.armName == arm.name }.map(leaderboard.ensemble) ?? []
   }
 }
 

@@ -18,7 +18,7 @@ struct HyperparameterFigures {
   var mitigationWeights: Figure? {
     scatterPlots(
       "weights", title: "Mitigation weights", by: .mitigationWeight,
-      experiment.arms.filter { $0.settings.searchSpace.contains("mitigation.weight") })
+      experiment.arms.filter { $0.settings.search.space.contains("mitigation.weight") })
   }
 
   private func scatterPlots(
@@ -39,7 +39,7 @@ struct HyperparameterFigures {
         rows: records.map { record in
           let trial = record.trial
           let settings = [Hyperparameter.learningRate, .mitigationWeight].map { DataTable.number($0.value(of: trial)) }
-          return [trial.id, trial.arm.name] + settings
+          return [trial.id, trial.armName] + settings
             + [record.state.rawValue, "\(record.isIncluded)"]
             + shown.map { DataTable.number(table.value(of: $0, for: record)) }
         }))
@@ -91,8 +91,8 @@ enum Hyperparameter: String {
   func value(of trial: Trial) -> Double? {
     guard !trial.hasUnsampledValues else { return nil }
     return switch self {
-    case .learningRate: trial.arm.isLinearProbe ? nil : trial.arm.learningRate
-    case .mitigationWeight: trial.arm.mitigationWeight
+    case .learningRate: trial.settings.isLinearProbe ? nil : trial.settings.learningRate
+    case .mitigationWeight: trial.settings.mitigationWeight
     }
   }
 }

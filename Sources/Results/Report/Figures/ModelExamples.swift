@@ -152,7 +152,7 @@ extension TrialRecord {
     guard let result = result?.test else { return [] }
     let source = trial.experiment.source
     return examples.maps(
-      of: result, format: source.format, origin: (trial.experiment.name, trial.arm.name, trial.id),
+      of: result, format: source.format, origin: (trial.experiment.name, trial.armName, trial.id),
       className: source.className(at:))
   }
 }

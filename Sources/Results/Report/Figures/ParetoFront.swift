@@ -29,7 +29,7 @@ struct ParetoFront {
 
   /// Whether a mitigation is trained with several weights.
   var sweepsWeight: Bool {
-    let mitigations = experiment.arms.flatMap(\.included).flatMap(\.trial.arm.mitigations)
+    let mitigations = experiment.arms.flatMap(\.included).flatMap(\.trial.settings.mitigations)
     return Dictionary(grouping: mitigations, by: \.type).values.contains { Set($0.map(\.weight)).count > 1 }
   }
 
@@ -65,8 +65,9 @@ struct ParetoFront {
 
   private var tradeOffs: [TradeOff] {
     let sweptNames = Set(
-      experiment.arms.map(\.settings).filter { $0.sweep != nil || $0.samplesTunedHyperparameters }.map(\.baseName))
-    let byArm = Dictionary(grouping: experiment.leaderboard.ranking.configurations, by: \.arm.name)
+      experiment.arms.map(\.settings).filter { $0.search.gridPoint != nil || $0.samplesTunedHyperparameters }.map(
+        \.baseName))
+    let byArm = Dictionary(grouping: experiment.leaderboard.ranking.configurations, by: \.armName)
     let all = experiment.arms.flatMap { arm -> [TradeOff] in
       let isSearched = arm.settings.samplesTunedHyperparameters
       return byArm[arm.name, default: []].prefix(isSearched ? .max : 1).compactMap { configuration in
@@ -76,7 +77,7 @@ struct ParetoFront {
         guard let accuracy = models.estimate(of: source.accuracyMetric),
           let benefit = models.estimate(of: benefitMetric)
         else { return nil }
-        let listed = arm.settings.sweep?.values.map(\.setting) ?? []
+        let listed = arm.settings.search.gridValues.map(\.setting)
         let swept = experiment.leaderboard.values(of: configuration).filter { isSearched || listed.contains($0.name) }
         let values = swept.map { "\(arm.settings.title(ofSetting: $0.name)) \($0.value.shortText)" }
         let name = values.isEmpty || sweptNames.count > 1 ? [arm.settings.baseName] : []

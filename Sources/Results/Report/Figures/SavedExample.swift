@@ -15,7 +15,7 @@ package struct SavedExample: Sendable {
   static func all(in saved: TrialExamples?, of trial: Trial, testSet: String? = nil) -> [SavedExample] {
     (saved?.examples ?? []).map { example in
       SavedExample(
-        experiment: trial.experiment.name, arm: trial.arm.name, trialID: trial.id, testSet: testSet, example: example)
+        experiment: trial.experiment.name, arm: trial.armName, trialID: trial.id, testSet: testSet, example: example)
     }
   }
 }

@@ -21,7 +21,7 @@ struct SettingsFigure {
       points.count { $0.record.trial.value(of: setting) != nil } > 1
     }
     let rows = points.map { _, record, value in
-      [record.trial.id, record.trial.arm.name] + settings.map { record.trial.value(of: $0)?.description ?? "" }
+      [record.trial.id, record.trial.armName] + settings.map { record.trial.value(of: $0)?.description ?? "" }
         + [record.state.rawValue, "\(record.isIncluded)", DataTable.number(value)]
     }
     let isPruned = points.contains { $0.record.state == .pruned }

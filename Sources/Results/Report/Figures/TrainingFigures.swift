@@ -28,7 +28,7 @@ struct TrainingFigures {
         rows: shown.flatMap(\.records).flatMap { record in
           (record.result?.epochs ?? []).enumerated().map { index, epoch in
             [
-              record.trial.id, record.trial.arm.name, "\(index + 1)", "\(epoch.trainingLoss)",
+              record.trial.id, record.trial.armName, "\(index + 1)", "\(epoch.trainingLoss)",
               "\(epoch.trainingAccuracy)", "\(epoch.validationLoss)", "\(epoch.validationAccuracy)",
             ]
           }
@@ -75,7 +75,7 @@ struct TrainingFigures {
         rows: shown.flatMap(\.records).flatMap { record in
           (record.result?.epochs ?? []).enumerated().compactMap { index, epoch in
             epoch.gradientNorms.map {
-              [record.trial.id, record.trial.arm.name, "\(index + 1)", "\($0.classification)", "\($0.heatmap)"]
+              [record.trial.id, record.trial.armName, "\(index + 1)", "\($0.classification)", "\($0.heatmap)"]
             }
           }
         }))

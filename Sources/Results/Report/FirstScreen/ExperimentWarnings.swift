@@ -25,8 +25,10 @@ struct ExperimentWarnings {
 
   private var setupWarnings: [Warning] {
     var texts: [String] = []
-    if let arm = experiment.settings.alternatives.first(where: experiment.settings.freezesRandomWeights) {
-      texts.append("The frozen layers of \(arm.baseName.inQuotes) have random weights. Set \(arm.randomWeightsAdvice).")
+    let all = experiment.settings.namedAlternatives
+    if let (arm, settings) = all.first(where: { experiment.settings.freezesRandomWeights($0.settings) }) {
+      texts.append(
+        "The frozen layers of \(arm.baseName.inQuotes) have random weights. Set \(settings.randomWeightsAdvice).")
     }
     if let name = source.stampedClass {
       texts.append("Do not use these models on real images: a letter was stamped on the images of \(name.inQuotes).")

@@ -107,7 +107,7 @@ extension Experiment {
     let others = [
       "\(trialsPerArm.counted("trial")) per "
         + (finalTrials.map { "search, and \($0.counted("final seed"))" } ?? "arm")
-        + (arms.contains(where: \.isDeterministic) ? ", with equal linear probes trained once" : ""),
+        + (arms.contains(where: \.alternatives[0].isDeterministic) ? ", with equal linear probes trained once" : ""),
       requiredAccuracy.map { "models included with \($0)" } ?? "no model excluded for low accuracy",
       "heatmaps by \(evaluation.methods.map(\.title).joined(separator: ", "))",
     ]

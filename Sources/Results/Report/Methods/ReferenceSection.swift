@@ -74,14 +74,16 @@ extension Experiment {
 extension Arm {
   fileprivate var searchReferences: [Reference] {
     let ofPruner: [Reference] = pruner == .asha ? [.pruning] : []
-    guard !searchSpace.isEmpty else { return ofPruner }
-    switch sampler {
+    guard !search.space.isEmpty else { return ofPruner }
+    switch search.sampler {
     case .random: return ofPruner
     case .sobol: return ofPruner + [.sobolSequence, .scrambling]
     case .bayesian: return ofPruner + [.bayesianSearch, .sobolSequence, .scrambling]
     }
   }
+}
 
+extension TrainingSettings {
   fileprivate var trainingReferences: [Reference] {
     let kinds = mitigations.flatMap { [$0.type] + $0.type.parts }
     var references = kinds.compactMap { kind in

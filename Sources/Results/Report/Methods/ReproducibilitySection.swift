@@ -29,7 +29,9 @@ struct ReproducibilitySection {
 
   /// A sentence on why a search cannot be reproduced from the study file alone; empty if everything can.
   private var searchRemark: String {
-    guard study.experiments.flatMap(\.arms).contains(where: { $0.isAdaptive || $0.pruner != .none }) else { return "" }
+    guard study.experiments.flatMap(\.arms).contains(where: { $0.search.isAdaptive || $0.pruner != .none }) else {
+      return ""
+    }
     return
       " A Bayesian sampler or a pruner decides by the trials before, so that a search repeats only with one worker."
   }

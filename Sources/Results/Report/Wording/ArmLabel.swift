@@ -6,15 +6,18 @@ enum ArmLabel {
   /// Returns noun phrases that are based on the losses, such as "heatmap loss" or "cross-entropy", or on the names if
   /// the losses don't distinguish the arms.
   static func titles(of arms: [Arm]) -> [String] {
-    let terms = arms.flatMap(\.mitigations)
-    let hasOneBaseline = arms.count(where: \.mitigations.isEmpty) == 1 && !terms.isEmpty
+    let terms = arms.flatMap(\.alternatives[0].mitigations)
+    let hasOneBaseline = arms.count(where: \.alternatives[0].mitigations.isEmpty) == 1 && !terms.isEmpty
     let titles = arms.map { arm in
       // An arm that samples its loss, or a setting of its loss, cannot be described by a single loss, so its name is
       // used.
-      let sampled = ["classification_loss", "mitigation"].flatMap { arm.dimensions(within: $0) }
+      let sampled = ["classification_loss", "mitigation"].flatMap { arm.search.dimensions(within: $0) }
       guard sampled.isEmpty, !arm.samplesMitigation else { return arm.name }
-      guard !arm.mitigations.isEmpty else { return hasOneBaseline ? "no mitigation" : arm.classificationLoss.title }
-      return arm.mitigations.map { title($0, among: terms) }.joined(separator: " + ")
+      let settings = arm.alternatives[0]
+      guard !settings.mitigations.isEmpty else {
+        return hasOneBaseline ? "no mitigation" : settings.classificationLoss.title
+      }
+      return settings.mitigations.map { title($0, among: terms) }.joined(separator: " + ")
     }
     return zip(arms, titles).map { arm, title in titles.count { $0 == title } == 1 ? title : arm.name }
   }

@@ -5,7 +5,7 @@ extension Arm {
   /// Returns the distributions of a field and of the fields within it as text; `nil` if they have fixed values.
   func distributionText(within field: String) -> String? {
     let depth = field.split(separator: ".").count
-    let texts = dimensions(within: field).map { dimension in
+    let texts = search.dimensions(within: field).map { dimension in
       // If only a nested field is sampled, such as the warm-up of the schedule, its name precedes the distribution.
       (dimension.name.split(separator: ".").dropFirst(depth).map(String.init) + [text(of: dimension)])
         .joined(separator: " ")
@@ -17,7 +17,7 @@ extension Arm {
   private func text(of dimension: SearchDimension) -> String {
     let distribution = dimension.distribution
     let method =
-      switch sampler {
+      switch search.sampler {
       case .random where distribution.bounds == nil: "random"
       case .random: distribution.isLogarithmic ? "log-uniform" : "uniform"
       case .sobol: "Sobol"

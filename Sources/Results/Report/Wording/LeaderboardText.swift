@@ -39,7 +39,7 @@ extension Leaderboard {
       for (name, value) in sampled where value.number != nil {
         values[name] = Double(value.shortText).map(SettingValue.number)
         // Rounding may move a number out of its range, or make it differ from its choice.
-        if !arm.searchSpace.canSample(values) { values[name] = value }
+        if !arm.search.space.canSample(values) { values[name] = value }
       }
       let titled = SettingValues(values.map { (arm.title(ofSetting: $0), $1) }) { $1 }
       return values.isEmpty ? nil : (arm.name, titled.yamlText)

@@ -19,7 +19,7 @@ struct SettingRow: Sendable {
   let areEqual: @Sendable (Arm, Arm) -> Bool
 
   static let all = ArmSetting.all.flatMap { setting in
-    setting.property == \Arm.mitigations ? mitigationRows : [SettingRow(setting)]
+    setting.property == \TrainingSettings.mitigations ? mitigationRows : [SettingRow(setting)]
   }
 
   private init(_ setting: ArmSetting) {
@@ -69,7 +69,7 @@ extension Arm {
   /// Whether the arm samples its network, initial weights, preprocessing or augmentation.
   var samplesModel: Bool { Self.modelFields.contains { distributionText(within: $0) != nil } }
 
-  var samplesMitigation: Bool { alternatives.contains { $0.mitigations != mitigations } }
+  var samplesMitigation: Bool { alternatives.contains { $0.mitigations != alternatives[0].mitigations } }
 
   var mayHaveMitigation: Bool { alternatives.contains { !$0.mitigations.isEmpty } }
 
@@ -78,8 +78,8 @@ extension Arm {
   /// - Parameter placeholder: the text for a configuration in which no mitigation has a text.
   fileprivate func mitigationText(ifNone placeholder: String? = nil, _ text: (MitigationSettings) -> String?) -> String?
   {
-    let texts = alternatives.compactMap { arm -> String? in
-      let texts = arm.mitigations.compactMap(text)
+    let texts = alternatives.compactMap { settings -> String? in
+      let texts = settings.mitigations.compactMap(text)
       return texts.isEmpty ? placeholder : texts.joined(separator: " + ")
     }
     return texts.isEmpty ? nil : texts.uniqued().joined(separator: " or ")
@@ -88,15 +88,18 @@ extension Arm {
   /// Returns the rows in which two arms differ, except for differences that follow from another one: the parts of a
   /// mitigation that only one arm has, and the preprocessing that belongs to other weights.
   func differences(from other: Arm) -> [SettingRow] {
+    let ours = alternatives[0]
     var other = other
-    if weights != other.weights { other.inputNormalization = inputNormalization }
-    let hasOtherCount = mitigations.count != other.mitigations.count
+    if ours.weights != other.alternatives[0].weights {
+      other.alternatives[0].inputNormalization = ours.inputNormalization
+    }
+    let hasOtherCount = ours.mitigations.count != other.alternatives[0].mitigations.count
     return SettingRow.all.filter { !$0.areEqual(self, other) && !(hasOtherCount && $0.requiresMitigation) }
   }
 
   /// Returns the value of the setting with this property as text; `nil` if it is switched off or does not apply.
-  private func text(of property: PartialKeyPath<Arm>) -> String? {
-    ArmSetting.all.first { $0.property == property }.flatMap(text(of:))
+  private func text(of property: PartialKeyPath<TrainingSettings>) -> String? {
+    ArmSetting.all.first { $0.property as PartialKeyPath<TrainingSettings>? == property }.flatMap(text(of:))
   }
 
   /// Returns a setting's value or distribution as text. A setting that is not sampled can still have several values, if
@@ -105,50 +108,18 @@ extension Arm {
     if let text = distributionText(within: setting.name) {
       return ([text] + fixedParts(of: setting)).joined(separator: ", ")
     }
-    let texts = alternatives.filter { $0.uses(setting) }.map { $0.fixedText(of: setting) }.uniqued()
+    let texts = alternatives.filter { $0.uses(setting) }.map { $0.fixedText(of: setting, in: search) }.uniqued()
     return texts.count > 1 ? texts.map { $0 ?? "none" }.joined(separator: " or ") : texts.first ?? nil
   }
 
   /// Returns texts for the nested fields of a setting that have fixed values while others are sampled, such as "decay
   /// cosine".
   private func fixedParts(of setting: ArmSetting) -> [String] {
-    let sampled = dimensions(within: setting.name).map(\.name)
+    let sampled = search.dimensions(within: setting.name).map(\.name)
     guard !sampled.contains(setting.name) else { return [] }
     return setting.columns.filter { !sampled.contains($0.field) }.compactMap { column in
-      guard let value = column.valueInArm(self), !value.isOff else { return nil }
+      guard let value = column.value(alternatives[0], search), !value.isOff else { return nil }
       return "\(column.field.dropFirst(setting.name.count + 1)) \(value)"
-    }
-  }
-
-  /// Returns the text for a setting that is not sampled. Settings without a special wording are shown as in study
-  /// files.
-  private func fixedText(of setting: ArmSetting) -> String? {
-    switch setting.property as PartialKeyPath<Arm> {
-    case \Arm.targetLayers: return targetLayers.isEmpty ? nil : targetLayers.joined(separator: ", ")
-    case \Arm.inputNormalization: return preprocessingDescription
-    case \Arm.augmentation: return augmentation.changesImages ? augmentation.title : nil
-    case \Arm.classificationLoss: return classificationLoss.title
-    case \Arm.classWeights: return classWeights.title
-    case \Arm.trainableLayers: return trainableLayers.title
-    case \Arm.lastLayerInit: return lastLayerInit == .uniform ? "uniform" : "near zero"
-    case \Arm.globalPool:
-      let parts = [
-        globalPool == .average ? nil : "the class token", globalPool == .token ? nil : "the mean of the patches",
-      ]
-      return parts.compactMap(\.self).list("and")
-    case \Arm.batchNorm: return batchNorm == .frozen ? "frozen" : nil
-    case \Arm.optimizer: return optimizer.title
-    case \Arm.learningRate: return NumberText.setting(learningRate, isScientific: true)
-    case \Arm.learningRateMultipliers: return learningRateMultipliers.isEmpty ? nil : learningRateMultipliers.title
-    case \Arm.learningRateSchedule: return learningRateSchedule.title
-    case \Arm.patience: return patience?.counted("epoch")
-    case \Arm.patientInput: return patientInput == .logits ? nil : patientInput.rawValue
-    case \Arm.refit: return refit ? "yes" : "no"
-    // The sampler is already named in the texts of the distributions.
-    case \Arm.sampler: return nil
-    default:
-      let values = setting.columns.compactMap { $0.valueInArm(self) }.filter { !$0.isOff }
-      return values.isEmpty ? nil : values.map(\.description).joined(separator: ", ")
     }
   }
 
@@ -159,13 +130,47 @@ extension Arm {
 
   /// The network, its initial weights and its input as phrases.
   var modelDescriptions: [String] {
-    let networks = alternatives.map { arm in
-      arm.model.title + (arm.weights.map { " with weights \($0.title)" } ?? " with random initial weights")
+    let networks = alternatives.map { settings in
+      settings.model.title + (settings.weights.map { " with weights \($0.title)" } ?? " with random initial weights")
     }
     let label = distributionText(within: "augmentation") == nil ? "" : "augmentation "
     let augmentation = text(of: \.augmentation).map { label + $0 }
     return [networks.uniqued().joined(separator: " or "), text(of: \.inputNormalization), augmentation]
       .compactMap(\.self)
+  }
+}
+
+extension TrainingSettings {
+  /// Returns the text for a setting that is not sampled. Settings without a special wording are shown as in study
+  /// files.
+  fileprivate func fixedText(of setting: ArmSetting, in search: ArmSearch) -> String? {
+    switch setting.property as PartialKeyPath<Self>? {
+    case \Self.targetLayers: return targetLayers.isEmpty ? nil : targetLayers.joined(separator: ", ")
+    case \Self.inputNormalization: return preprocessingDescription
+    case \Self.augmentation: return augmentation.changesImages ? augmentation.title : nil
+    case \Self.classificationLoss: return classificationLoss.title
+    case \Self.classWeights: return classWeights.title
+    case \Self.trainableLayers: return trainableLayers.title
+    case \Self.lastLayerInit: return lastLayerInit == .uniform ? "uniform" : "near zero"
+    case \Self.globalPool:
+      let parts = [
+        globalPool == .average ? nil : "the class token", globalPool == .token ? nil : "the mean of the patches",
+      ]
+      return parts.compactMap(\.self).list("and")
+    case \Self.batchNorm: return batchNorm == .frozen ? "frozen" : nil
+    case \Self.optimizer: return optimizer.title
+    case \Self.learningRate: return NumberText.setting(learningRate, isScientific: true)
+    case \Self.learningRateMultipliers: return learningRateMultipliers.isEmpty ? nil : learningRateMultipliers.title
+    case \Self.learningRateSchedule: return learningRateSchedule.title
+    case \Self.patience: return patience?.counted("epoch")
+    case \Self.patientInput: return patientInput == .logits ? nil : patientInput.rawValue
+    case \Self.refit: return refit ? "yes" : "no"
+    // The sampler is already named in the texts of the distributions.
+    case nil where setting.name == "sampler": return nil
+    default:
+      let values = setting.columns.compactMap { $0.value(self, search) }.filter { !$0.isOff }
+      return values.isEmpty ? nil : values.map(\.description).joined(separator: ", ")
+    }
   }
 }
 

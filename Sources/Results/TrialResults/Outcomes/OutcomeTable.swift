@@ -184,7 +184,7 @@ package struct OutcomeTable: Sendable {
   ) -> ModelScores {
     let trial = records.first?.trial
     var scores = ModelScores(values: [:], foldCount: trial?.experiment.source.foldCount)
-    scores.areDeterministic = trial?.arm.isDeterministic == true
+    scores.areDeterministic = trial?.settings.isDeterministic == true
     scores.range = metric.quantity.range
     scores.isExternal = metric.scope.contains(.external)
     var countsByFold: [Int?: Int] = [:]
@@ -233,7 +233,7 @@ extension TrialRecord {
 
 extension Trial {
   /// A value that is equal for the trials of an arm that together test each fold once.
-  package var roundID: [String] { [experiment.name, arm.name, "\(round)"] }
+  package var roundID: [String] { [experiment.name, armName, "\(round)"] }
 }
 
 extension Quantity {

@@ -55,12 +55,12 @@ package struct Configuration: Sendable {
     let settingsByArm = Dictionary(experiment.arms.map { ($0.name, experiment.tunedSettings(of: $0)) }) { $1 }
     var keysByRound: [Key: Key] = [:]
     for trial in records.map(\.trial) where !trial.hasUnsampledValues {
-      let values = settingsByArm[trial.arm.name, default: []].map(trial.value(ofSetting:))
-      keysByRound[.round(arm: trial.arm.name, trial.round)] = .values(arm: trial.arm.name, values)
+      let values = settingsByArm[trial.armName, default: []].map(trial.value(ofSetting:))
+      keysByRound[.round(arm: trial.armName, trial.round)] = .values(arm: trial.armName, values)
     }
     return records.map { record in
-      if record.trial.isFinal { return .final(arm: record.trial.arm.name) }
-      let round = Key.round(arm: record.trial.arm.name, record.trial.round)
+      if record.trial.isFinal { return .final(arm: record.trial.armName) }
+      let round = Key.round(arm: record.trial.armName, record.trial.round)
       return keysByRound[round] ?? round
     }
   }
@@ -82,7 +82,7 @@ package struct Configuration: Sendable {
     return Dictionary(uniqueKeysWithValues: zip(folds, means.map { overall - $0 }))
   }
 
-  package var arm: Arm { trials[0].trial.arm }
+  package var armName: String { trials[0].trial.armName }
 
   var isPending: Bool { trials.contains { $0.state == .pending } }
 
@@ -97,7 +97,7 @@ package struct Configuration: Sendable {
   /// model per fold is listed, since the others are identical.
   package var members: [TrialRecord] {
     var folds: Set<Int?> = []
-    return trials.filter { $0.isUsable && (!$0.trial.arm.isDeterministic || folds.insert($0.trial.fold).inserted) }
+    return trials.filter { $0.isUsable && (!$0.trial.settings.isDeterministic || folds.insert($0.trial.fold).inserted) }
   }
 
   /// The mean validation loss of the trained models, which breaks ties; `nil` unless it is finite.

@@ -22,14 +22,14 @@ package struct Leaderboard: Sendable {
     guard arm.samplesTunedHyperparameters, !comparesAll, ranking.triedCounts[arm.name, default: 0] > 1 else {
       return nil
     }
-    return ranking.best { $0.name == arm.name }
+    return ranking.best { $0.armName == arm.name }
   }
 
   /// Returns the models that `predict` and `export` average for the best configuration of an arm: its own if it has won
   /// a search, and otherwise all that the arm is judged by.
   package func ensemble(of best: Configuration) -> [TrialRecord] {
-    guard winner(of: best.arm) == nil else { return best.members }
-    return ranking.configurations.filter { $0.arm.name == best.arm.name }.flatMap(\.members).sortedByNumber()
+    guard experiment.arms.first(where: { $0.name == best.armName }).flatMap(winner) == nil else { return best.members }
+    return ranking.configurations.filter { $0.armName == best.armName }.flatMap(\.members).sortedByNumber()
   }
 
   /// Returns a configuration's value of a swept setting; `nil` if the setting does not apply, or if the configuration's
@@ -49,8 +49,8 @@ package struct Leaderboard: Sendable {
   /// are final, and otherwise the trial ID of the configuration's first model.
   package func name(of configuration: Configuration) -> String {
     let trial = configuration.members[0].trial
-    let arm = experiment.arms.first { $0.name == trial.arm.name } ?? trial.arm
-    return trial.isFinal || experiment.tunedSettings(of: arm).isEmpty ? trial.arm.name : trial.id
+    let arm = experiment.arms.first { $0.name == trial.armName }
+    return trial.isFinal || arm.map(experiment.tunedSettings)?.isEmpty != false ? trial.armName : trial.id
   }
 
   /// Whether plots of results against settings show one point per configuration, instead of one point per model. This

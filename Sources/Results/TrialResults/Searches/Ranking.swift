@@ -27,25 +27,25 @@ package struct Ranking: Sendable {
       let missingFolds: Int = configuration.isRepresentative ? .min : -configuration.foldCount
       // Ties between arms that were expanded from one list of values are broken by name, so that the order of the list
       // does not affect the ranking.
-      let arm = configuration.arm
-      let position = baseNames.firstIndex(of: arm.baseName) ?? 0
-      return (missingFolds, -configuration.value, configuration.loss ?? .infinity, position, arm.name)
+      let trial = configuration.trials[0].trial
+      let position = baseNames.firstIndex(of: trial.armBaseName) ?? 0
+      return (missingFolds, -configuration.value, configuration.loss ?? .infinity, position, trial.armName)
     }
 
     let repeated = Configuration.all(of: own.filter(\.trial.repeatsWinner), in: experiment)
-    repeatedWinners = Dictionary(uniqueKeysWithValues: repeated.map { ($0.arm.name, $0) })
+    repeatedWinners = Dictionary(uniqueKeysWithValues: repeated.map { ($0.armName, $0) })
     let all = Configuration.all(of: own.filter { !$0.trial.repeatsWinner }, in: experiment)
-    triedCounts = Dictionary(all.map { ($0.arm.name, 1) }, uniquingKeysWith: +)
+    triedCounts = Dictionary(all.map { ($0.armName, 1) }, uniquingKeysWith: +)
     configurations = all.filter { $0.trials.contains(where: \.isUsable) }
       .map { (configuration: $0, key: key(of: $0)) }
       .sorted { $0.key < $1.key }.map(\.configuration)
   }
 
-  /// Returns the best configuration among the arms for which `isCandidate` is true; `nil` if those arms have no
+  /// Returns the best configuration among the arms for whose trials `isCandidate` is true; `nil` if they have no
   /// usable model. An arm without a search has a single configuration. If the winner of a search was retrained in
   /// final trials, the configuration of the final trials is returned instead.
-  package func best(where isCandidate: (Arm) -> Bool) -> Configuration? {
-    configurations.filter { isCandidate($0.arm) }.lazy.map { repeatedWinners[$0.arm.name] ?? $0 }
+  package func best(where isCandidate: (Trial) -> Bool) -> Configuration? {
+    configurations.filter { isCandidate($0.trials[0].trial) }.lazy.map { repeatedWinners[$0.armName] ?? $0 }
       .first { !$0.members.isEmpty }
   }
 }

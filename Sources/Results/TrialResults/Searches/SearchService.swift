@@ -32,8 +32,8 @@ package struct SearchService: Sendable {
     init(_ trial: Trial, epoch: Int) {
       fold = trial.fold
       self.epoch = epoch
-      epochCount = trial.arm.epochs
-      firstPrunableEpoch = trial.arm.firstPrunableEpoch
+      epochCount = trial.settings.epochs
+      firstPrunableEpoch = trial.settings.firstPrunableEpoch
     }
   }
 
@@ -108,7 +108,7 @@ package struct SearchService: Sendable {
     case .trial where trial.hasDeferredValues:
       sample(for: trial, in: round)
       answer = records[number].trial
-    case .shouldPrune(let epoch, let value, let isLast) where trial.arm.pruner != .none:
+    case .shouldPrune(let epoch, let value, let isLast) where trial.settings.pruner != .none:
       answer = shouldPrune(trial, in: round, with: value, epoch: epoch, isLast: isLast)
     default:
       return nil
@@ -119,7 +119,7 @@ package struct SearchService: Sendable {
 
   /// Returns why a result contradicts the decision of the pruner; `nil` if it does not.
   package func rejectionReason(of result: TrialResult, ofTrial number: Int) -> String? {
-    guard case .pruned(let epoch) = states[number].ending, records[number].trial.arm.pruner != .none else {
+    guard case .pruned(let epoch) = states[number].ending, records[number].trial.settings.pruner != .none else {
       return result.isPruned ? "the trial was not pruned" : nil
     }
     return result.state != .done && result.epochs.count <= epoch ? nil : "the trial was pruned after epoch \(epoch)"
@@ -130,7 +130,7 @@ package struct SearchService: Sendable {
   /// The maximum number of final trials that the unfinished searches will add.
   package var upcomingTrialCount: Int {
     indexes.values.compactMap(\.unfinishedTrials.first).compactMap { study.arm(of: records[$0].trial) }
-      .reduce(0) { $0 + $1.experiment.finalTrialCount(of: $1.arm) }
+      .reduce(0) { $0 + $1.experiment.finalTrialCount(of: $1.arm.alternatives) }
   }
 
   /// Returns the records of an arm's search, without its final trials, ordered by number.
@@ -168,7 +168,7 @@ package struct SearchService: Sendable {
   private func suggestion(for trial: Trial) -> SettingValues {
     let index = indexes[trial.armID, default: Index()]
     let rounds = index.knownRounds.sorted().map { index.rounds[$0, default: []].map { records[$0] } }
-    let (experiment, arm) = study.arm(of: trial) ?? (trial.experiment, trial.arm)
+    let experiment = study.arm(of: trial)?.experiment ?? trial.experiment
     var objectives: [Int: Double] = [:]
     for configuration in Configuration.all(of: Array(rounds.joined()), in: experiment) {
       objectives.merge(configuration.trials.map { ($0.trial.round, configuration.value) }) { $1 }
@@ -187,7 +187,7 @@ package struct SearchService: Sendable {
       }
     }
     let sampler = BayesianSampler(
-      space: arm.searchSpace, seed: study.searchSeed(of: experiment), startingFrom: arm.startFrom)
+      space: trial.search.space, seed: study.searchSeed(of: experiment), startingFrom: trial.search.startFrom)
     return sampler.values(trial.round, observed: observed, pending: pending)
   }
 
@@ -203,7 +203,9 @@ package struct SearchService: Sendable {
     var ending = round.compactMap { states[$0].ending }.first
     if ending == nil, isLast {
       ending = .completed
-    } else if ending == nil, trial.arm.rungs.contains(epoch), round.allSatisfy({ states[$0].reports[epoch] == nil }) {
+    } else if ending == nil, trial.settings.rungs.contains(epoch),
+      round.allSatisfy({ states[$0].reports[epoch] == nil })
+    {
       let rung = indexes[trial.armID]?.rungs[RungKey(trial, epoch: epoch)]
       if rung?.promotes(value) == false { ending = .pruned(epoch: epoch) }
     }
@@ -218,7 +220,7 @@ package struct SearchService: Sendable {
   /// Stores a trial's validation value for an epoch, and adds it to the pruner's rung. Does nothing if the trial
   /// already has a value for the epoch, or if it cannot be pruned at that epoch.
   private mutating func keep(_ value: Double, of trial: Trial, epoch: Int) {
-    guard trial.arm.rungs.contains(epoch), states[trial.number].reports[epoch] == nil else { return }
+    guard trial.settings.rungs.contains(epoch), states[trial.number].reports[epoch] == nil else { return }
     states[trial.number].reports[epoch] = value
     addToRung(value, of: trial, epoch: epoch)
   }

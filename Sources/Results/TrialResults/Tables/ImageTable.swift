@@ -69,7 +69,7 @@ package struct ImageTable: Sendable {
       try body(rows(table.test(of: record), of: record, on: nil, as: names) + external.joined())
     }
     for members in means {
-      let id = "\(members[0].trial.experiment.name)-\(members[0].trial.arm.name)-mean"
+      let id = "\(members[0].trial.experiment.name)-\(members[0].trial.armName)-mean"
       for test in table.external {
         // As in a `Pipeline`, the ensemble's first model decides which images are out-of-distribution.
         try body(rows(table.test(ofMeanOf: members, on: test), of: members[0], on: test, as: ["", id]))

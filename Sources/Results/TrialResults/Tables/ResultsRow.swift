@@ -19,7 +19,7 @@ struct ResultsRow {
     add("trial", trial.number)
     add("trial_id", trial.id)
     add("experiment", trial.experiment.name)
-    add("arm", trial.arm.name)
+    add("arm", trial.armName)
     add("replicate", trial.replicate)
     add("final", trial.experiment.finalTrials == nil ? nil : trial.isFinal)
   }
@@ -38,7 +38,7 @@ struct ResultsRow {
     }
     for metric in others { add(metric.name, table.value(of: metric, for: record)) }
     let obstacle = test?.obstacle(to: .robustAccuracy)
-    let isSkipped = test != nil && source.mayHaveIrrelevantRegions && record.trial.experiment.evaluation.skipsRobustness
+    let isSkipped = test != nil && source.hasIrrelevantRegions && record.trial.experiment.evaluation.skipsRobustness
     add("robust_accuracy_upper_bound", obstacle == nil ? nil : test?.score(of: .robustAccuracy)?.value)
     add("robustness_unreliability", isSkipped ? "the study sets `robustness: false`" : obstacle?.text)
     for (metric, estimate) in estimates { addInterval(of: estimate, metric.columnName(in: source)) }
@@ -74,7 +74,7 @@ struct ResultsRow {
     let trial = record.trial
     let added = settings.filter { setting in !cells[..<position].contains { $0.name == setting.name } }.map { setting in
       let isTaken = cells.contains { $0.name.lowercased() == setting.name }
-      let text = trial.hasUnsampledValues ? nil : setting.valueInArm(trial.arm)?.description
+      let text = trial.hasUnsampledValues ? nil : setting.value(in: trial)?.description
       return (name: (isTaken ? "setting_" : "") + setting.name, text: text)
     }
     cells.insert(contentsOf: added, at: position)
@@ -106,12 +106,12 @@ struct ResultsRow {
 
   private mutating func addTraining() {
     let trial = record.trial
-    let descends = !trial.arm.isLinearProbe && !trial.hasUnsampledValues
+    let descends = !trial.settings.isLinearProbe && !trial.hasUnsampledValues
     let epoch = record.result?.selectedEpoch
     add("fold", trial.fold)
-    add("learning_rate", descends ? trial.arm.learningRate : nil)
-    add("mitigation_weight", trial.hasUnsampledValues ? nil : trial.arm.mitigationWeight)
-    add("epochs", descends ? trial.arm.epochs : nil)
+    add("learning_rate", descends ? trial.settings.learningRate : nil)
+    add("mitigation_weight", trial.hasUnsampledValues ? nil : trial.settings.mitigationWeight)
+    add("epochs", descends ? trial.settings.epochs : nil)
     add("seed", trial.seed)
     add("state", record.state.rawValue)
     add("included", record.isIncluded)

@@ -93,9 +93,11 @@ package struct ResultsTable: Sendable {
     var firstTrials: [String: [Trial]] = [:]
     var matchIDs: [Int: String] = [:]
     // An arm with an adaptive search is not matched with any arm, not even with itself.
-    for trial in records.map(\.trial) where trial.isFinal || trial.arm.isMatched(with: trial.arm) {
+    for trial in records.map(\.trial) where trial.isFinal || !trial.search.isAdaptive {
       let key = "\(trial.replicate) \(trial.experiment.name)"
-      let first = firstTrials[key, default: []].first { trial.isFinal || $0.arm.isMatched(with: trial.arm) }
+      let first = firstTrials[key, default: []].first {
+        trial.isFinal || $0.search.isMatched(with: trial.search, settings: $0.settings, trial.settings)
+      }
       if first == nil { firstTrials[key, default: []].append(trial) }
       matchIDs[trial.number] = (first ?? trial).id
     }

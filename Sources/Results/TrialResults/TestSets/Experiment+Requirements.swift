@@ -76,10 +76,10 @@ extension Experiment {
     guard sets.training.hasMask.contains(true) else { return [] }
     let cache = MitigationMasks.Cache()
     // The regions that a localizer predicts are unknown before it is trained.
-    return alternatives.filter { !$0.usesPredictedRegion }.flatMap { arm in
-      arm.mitigations.filter { $0.type.addsLossTerm && $0.maskFraction > 0 && $0.ignored == nil }.compactMap {
+    return namedAlternatives.filter { !$0.settings.usesPredictedRegion }.flatMap { arm, settings in
+      settings.mitigations.filter { $0.type.addsLossTerm && $0.maskFraction > 0 && $0.ignored == nil }.compactMap {
         mitigation -> DatasetWarning? in
-        guard let network = try? arm.backbone(for: source.format) else { return nil }
+        guard let network = try? settings.backbone(for: source.format) else { return nil }
         let problem = mitigation.implementation.problem(in: network) {
           MitigationMasks(
             mitigation.mask, ofTrainingImagesIn: sets, fraction: mitigation.maskFraction,

@@ -113,7 +113,7 @@ extension Sequence where Element == TrialRecord {
 
   /// The records of one arm that are included in comparisons, ordered by trial number.
   package func included(experiment: String, arm: String) -> [TrialRecord] {
-    filter { $0.isIncluded && $0.trial.experiment.name == experiment && $0.trial.arm.name == arm }
+    filter { $0.isIncluded && $0.trial.experiment.name == experiment && $0.trial.armName == arm }
       .sortedByNumber()
   }
 

@@ -20,11 +20,11 @@ extension TrialResult {
     guard [divergence != nil, isPruned, isComplete].count(where: \.self) == 1 else {
       return "expected either divergence, pruning or test"
     }
-    guard !isPruned || (trial.arm.pruner != .none && !epochs.isEmpty) else { return "the trial was not pruned" }
-    guard epochs.count <= trial.arm.epochs, !isComplete || trial.arm.isComplete(after: epochs) else {
-      return "epochs: expected \(trial.arm.epochs), found \(epochs.count)"
+    guard !isPruned || (trial.settings.pruner != .none && !epochs.isEmpty) else { return "the trial was not pruned" }
+    guard epochs.count <= trial.settings.epochs, !isComplete || trial.settings.isComplete(after: epochs) else {
+      return "epochs: expected \(trial.settings.epochs), found \(epochs.count)"
     }
-    let expectedEpoch = isComplete ? trial.arm.keptEpoch(of: epochs).map { $0 + 1 } : nil
+    let expectedEpoch = isComplete ? trial.settings.keptEpoch(of: epochs).map { $0 + 1 } : nil
     guard testedEpoch == expectedEpoch else {
       return "testedEpoch: expected \(expectedEpoch ?? 0), found \(testedEpoch ?? 0)"
     }

@@ -1,152 +1,48 @@
-import Images
 import Mitigations
-import Networks
-import Search
 
-/// A group of models that are trained with the same settings. An experiment compares its arms with each other.
-///
-/// `model` and all properties after it are settings of the study file, with their defaults filled in. Each setting has
-/// an entry in `ArmSetting.all`, which parses the setting and shows it in tables, and one in `Trial.identity`.
-///
-/// The properties always describe a single trainable configuration, even if the arm has a hyperparameter search, which
-/// is stored in separate properties. For example, `optimizer: {choice: [adam, sgd]}` gives an arm with
-/// `optimizer == .adam` and two `alternatives`, one per optimizer. `Trial.arm` has the values that a trial sampled.
+/// A group of models that an experiment compares with others: a name, a search, and the settings of its trials.
 package struct Arm: Codable, Sendable, Equatable {
   /// The name, which is unique within the experiment.
   package var name: String
 
-  /// The point of a grid search that the arm was expanded from; `nil` if its settings have no lists of values.
-  package var sweep: GridPoint?
+  package var search: ArmSearch
 
-  /// The distributions from which the arm's trials sample hyperparameters; empty without a search. Until a setting is
-  /// sampled, its property holds a placeholder: the first value of its `choice`, or the upper bound of its range.
-  package var searchSpace = SearchSpace()
-
-  /// All `alternatives` except the first, which is this arm itself. Empty in an alternative and in `Trial.arm`.
-  var otherAlternatives: [Arm] = []
+  /// The settings for each subspace of the search, of which there is at least one. For example,
+  /// `optimizer: {choice: [adam, sgd]}` gives two. A setting that is sampled from a range holds its upper bound.
+  package var alternatives: [TrainingSettings]
 
   /// `nil` unless heatsweep 3.0 has refined the search.
   var earlierStages: [SearchStage]?
 
-  /// The mitigations that `mitigation: recommended` resolves to for this arm, if the arm uses all of them; otherwise
-  /// empty. It does not matter whether the study file says `recommended` or lists the mitigations by name.
-  package var recommendation: [MitigationKind] = []
-
-  // MARK: Model
-
-  package var model = ModelKind.compact
-
-  /// The layers whose class activation maps are used; empty for the network's default.
-  package var targetLayers: [String] = []
-
-  /// The pretrained weights; `nil` if the network is initialized randomly.
-  package var weights: WeightsFile?
-
-  /// The input normalization that the pretrained weights expect. If it is `nil`, pixels are scaled to -1...1.
-  package var inputNormalization: InputNormalization?
-
-  /// The tokens that the head of a transformer reads: the class token, the mean of the patch tokens, or both. Ignored
-  /// for other networks and for ONNX files.
-  package var globalPool = GlobalPool.tokenAndAverage
-
-  package var trainableLayers: TrainableLayers
-  package var lastLayerInit = LastLayerInit.nearZero
-  package var batchNorm = BatchNormMode.batch
-
-  package var patientInput = PatientInput.logits
-
-  // MARK: Images and loss
-
-  package var augmentation = Augmentation()
-  package var classificationLoss: ClassificationLossKind
-  package var classWeights = ClassWeights.equal
-
-  /// The label smoothing, 0...1: the fraction of the target probability that is spread evenly over all classes.
-  package var labelSmoothing = 0.0
-
-  /// The methods against shortcut learning, applied together; empty to train with the classification loss alone.
-  package var mitigations: [MitigationSettings]
-
-  // MARK: Optimization
-
-  package var optimizer: OptimizerKind
-  package var weightDecay = 0.0
-  package var learningRate: Double
-
-  /// The learning-rate multipliers of ranges of layers. Layers outside all ranges have the multiplier 1.
-  package var learningRateMultipliers: [LearningRateMultiplier] = []
-
-  package var learningRateSchedule: LearningRateSchedule
-
-  /// The maximum norm for gradient clipping; 0 for no clipping.
-  package var maxGradientNorm = 0.0
-
-  /// The decay of an exponential moving average (EMA) of the weights; 0 for no averaging. With an EMA, the averaged
-  /// weights are evaluated and saved.
-  package var averageDecay = 0.0
-
-  /// The number of epochs, unless `patience` ends the training earlier.
-  package var epochs: Int
-
-  /// The number of epochs without a higher `ValidationScore` before stopping early; `nil` to never stop.
-  package var patience: Int?
-
-  /// The rule that selects the checkpoint that is tested and saved.
-  package var keep = CheckpointSelection.last
-  package var batchSize: Int
-
-  /// Whether the head is trained again before the test, on the training and validation images together.
-  package var refit = false
-
-  // MARK: Search
-
-  package var sampler = SamplerKind.random
-
-  /// The configurations that the search tries first, one per `Trial.round`. The values that they lack are sampled.
-  package var startFrom: [SettingValues] = []
-
-  package var pruner = PrunerKind.none
-
-  /// The number of epochs that each trial is trained for before the pruner can stop it.
-  package var gracePeriod = 1
-
-  package init(
-    name: String, classificationLoss: ClassificationLossKind = .crossEntropy, mitigations: [MitigationSettings] = [],
-    trainableLayers: TrainableLayers = .all, optimizer: OptimizerKind = .adam, learningRate: Double,
-    learningRateSchedule: LearningRateSchedule = .constant, epochs: Int, batchSize: Int
-  ) {
+  package init(name: String, search: ArmSearch = ArmSearch(), alternatives: [TrainingSettings]) {
     self.name = name
-    self.classificationLoss = classificationLoss
-    self.mitigations = mitigations
-    self.trainableLayers = trainableLayers
-    self.optimizer = optimizer
-    self.learningRate = learningRate
-    self.learningRateSchedule = learningRateSchedule
-    self.epochs = epochs
-    self.batchSize = batchSize
-  }
-}
-
-extension Arm {
-  package var isPretrained: Bool { weights != nil }
-
-  package var trainsPretrainedHead: Bool { isPretrained && trainableLayers == .head }
-
-  /// Whether the model is a linear probe: a logistic regression on frozen features that L-BFGS fits to convergence. A
-  /// linear probe ignores the learning rate and the number of epochs, and also the seed if `isDeterministic`.
-  package var isLinearProbe: Bool { optimizer == .lbfgs }
-
-  /// Whether all seeds give the same model, as for a linear probe whose mitigations need nothing but the logits.
-  package var isDeterministic: Bool { isLinearProbe && mitigationInput == .nothing && !retrainsLastLayer }
-
-  package var seesOnlyCenter: Bool { mitigations.contains { $0.centerBox != nil } }
-
-  /// The number of epochs of the learning-rate warm-up, rounded up.
-  package var warmupEpochs: Int {
-    // The epsilon absorbs floating-point error, which would otherwise add an epoch.
-    Int((learningRateSchedule.warmupRatio * Double(epochs) - 1e-9).rounded(.up))
+    self.search = search
+    self.alternatives = alternatives
   }
 
-  /// Whether the `ValidationScore` is needed after each epoch, to keep the best checkpoint or to stop early.
-  package var comparesEpochs: Bool { keep == .best || patience != nil }
+  /// The arm's name as it is written in the study file. All arms that are expanded from one grid share this name.
+  package var baseName: String { search.gridPoint?.baseName ?? name }
+
+  /// The pruner, which cannot be sampled.
+  package var pruner: PrunerKind { alternatives[0].pruner }
+
+  /// What the arm is trained to ignore by name; `nil` for nothing.
+  package var ignored: Ignored? { alternatives[0].ignored }
+
+  package var seesOnlyCenter: Bool { alternatives[0].seesOnlyCenter }
+
+  /// Whether the arm samples a hyperparameter to find its best value, and not only to vary its replicates.
+  package var samplesTunedHyperparameters: Bool {
+    earlierStages != nil || !search.space.dimensions.allSatisfy(search.variesOnlyReplicates)
+  }
+
+  /// Returns whether the trials of two arms form matched pairs; see `ArmSearch.isMatched`.
+  package func isMatched(with other: Arm) -> Bool {
+    search.isMatched(with: other.search, settings: alternatives[0], other.alternatives[0])
+  }
+
+  /// Changes all `alternatives`.
+  mutating func updateAlternatives(_ update: (inout TrainingSettings) -> Void) {
+    for index in alternatives.indices { update(&alternatives[index]) }
+  }
 }

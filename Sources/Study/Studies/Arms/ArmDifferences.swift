@@ -45,7 +45,7 @@ private struct ArmDifferences {
     let rows = setting.columns.compactMap { column in row(column.field, arms.map { $0.text(of: column, in: setting) }) }
     guard rows.isEmpty else { return rows }
     // Different networks or weights files can have the same name. A number is then appended to tell them apart.
-    let users = arms.filter { $0.uses(setting) }
+    let users = arms.filter { $0.alternatives[0].uses(setting) }
     let owners = arms.map { arm in users.firstIndex { $0.hasSame(setting, as: arm) } }
     let distinct = owners.uniqued()
     let values = zip(arms, owners).map { arm, owner in
@@ -59,11 +59,11 @@ extension Arm {
   /// Returns the table cell for a column: the values or ranges that the arm's trials can have, such as `adam or sgd`.
   /// Returns `nil` if the column does not apply to the arm.
   fileprivate func text(of column: SettingColumn, in setting: ArmSetting) -> String? {
-    let texts = zip(alternatives, searchSpace.subspaces).compactMap { alternative, subspace -> String? in
+    let texts = zip(alternatives, search.space.subspaces).compactMap { alternative, subspace -> String? in
       guard alternative.uses(setting) else { return nil }
-      let dimensions = subspace.dimensions.map { searchSpace.dimensions[$0] }
+      let dimensions = subspace.dimensions.map { search.space.dimensions[$0] }
       let range = dimensions.first { SettingPath($0.name).withoutIndex == column.field }?.distribution.bounds
-      guard let range else { return column.valueInArm(alternative)?.description }
+      guard let range else { return column.value(alternative, search)?.description }
       return "\(SettingValue.number(range.lowerBound)) to \(SettingValue.number(range.upperBound))"
     }
     return texts.isEmpty ? nil : texts.uniqued().joined(separator: " or ")

@@ -10,5 +10,5 @@ package struct ArmID: Hashable {
 }
 
 extension Trial {
-  package var armID: ArmID { ArmID(experiment: experiment.name, arm: arm.name) }
+  package var armID: ArmID { ArmID(experiment: experiment.name, arm: armName) }
 }

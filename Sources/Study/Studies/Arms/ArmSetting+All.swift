@@ -27,14 +27,14 @@ extension ArmSetting {
     return setting
   }()
 
-  static let startFrom = ArmSetting(
-    "start_from", \.startFrom, title: "first configurations",
+  static let startFrom = search(
+    "start_from", title: "first configurations",
     """
     A list of configurations that a search [tries first](searching.md#refining-a-search), like Ray Tune's \
     `points_to_evaluate`, such as `[{learning_rate: 0.003, mitigation.weight: 2}]`; `none` by default. The values \
     that a configuration lacks are sampled.
     """,
-    columns: [.list("start_from", ifEmpty: "none") { $0.startFrom.map(\.yamlText) }],
+    text: { $0.startFrom.isEmpty ? "none" : $0.startFrom.map(\.yamlText).joined(separator: "+") },
     checkedBy: { _ = try $0.configurations() })
 
   private static let modelSettings: [ArmSetting] = [
@@ -184,8 +184,8 @@ extension ArmSetting {
       and `head: default` keeps it beside other entries.
       """,
       columns: [
-        .list("lr_multipliers", ifEmpty: "none") { arm in
-          arm.learningRateMultipliers.map { "\($0.layers.rawValue):\($0.factor)" }
+        .list("lr_multipliers", ifEmpty: "none") { settings in
+          settings.learningRateMultipliers.map { "\($0.layers.rawValue):\($0.factor)" }
         }
       ], parsedBy: { try LearningRateMultiplier.list($0) }),
     ArmSetting(
@@ -225,7 +225,7 @@ extension ArmSetting {
       numericSettings: [
         NumericSetting(
           name: "patience", isInteger: true, parseBound: { Double(try $0.integer(in: StudyLimits.epochs)) },
-          rangeError: { arm in arm.patience.flatMap { StudyLimits.epochs.error(for: $0, of: "patience") } },
+          rangeError: { settings in settings.patience.flatMap { StudyLimits.epochs.error(for: $0, of: "patience") } },
           apply: { $0.patience = Int($1) })
       ], parsedBy: { try $0.node.text == "none" ? nil : $0.integer(in: StudyLimits.epochs) }),
     .choice(
@@ -253,12 +253,12 @@ extension ArmSetting {
   ]
 
   private static let searchSettings: [ArmSetting] = [
-    .choice(
-      "sampler", \.sampler,
+    .search(
+      "sampler",
       """
       The way in which trials sample their hyperparameters from [ranges and choices](searching.md): `random` \
       (default), `sobol` (quasi-random), or `bayesian` (learns from finished trials).
-      """),
+      """, text: { $0.sampler.rawValue }, checkedBy: { _ = try $0.choice(SamplerKind.self) }),
     startFrom,
     .choice(
       "pruner", \.pruner,

@@ -1,16 +1,18 @@
 import Documents
 
-/// A setting of arms: a field of the study file, and the property of `Arm` that holds its value.
+/// A setting of arms: a field of the study file, and the property that holds its value.
 ///
 /// All code that loops over the settings uses `ArmSetting.all`: the parser of study files, the manual, grid searches,
 /// the validation of trials, the columns of tables, and the report.
 package struct ArmSetting: Sendable {
-  typealias Property<Value> = KeyPath<Arm, Value> & Sendable
-  typealias WritableProperty<Value> = WritableKeyPath<Arm, Value> & Sendable
+  typealias Property<Value> = KeyPath<TrainingSettings, Value> & Sendable
+  typealias WritableProperty<Value> = WritableKeyPath<TrainingSettings, Value> & Sendable
   typealias PropertyValue = Equatable & Sendable
 
   package let definition: FieldDefinition
-  package let property: any PartialKeyPath<Arm> & Sendable
+
+  /// `nil` for a setting of `ArmSearch`.
+  package private(set) var property: (any PartialKeyPath<TrainingSettings> & Sendable)?
 
   /// The name in reports, such as `weight decay`.
   package let title: String
@@ -27,14 +29,14 @@ package struct ArmSetting: Sendable {
   /// Throws if a field of a study file does not hold a valid value for this setting.
   let check: @Sendable (DocumentField) throws -> Void
 
-  /// The parser that stores the field's value in an arm. It is `nil` for settings that depend on other fields or on
+  /// The parser that stores the field's value. It is `nil` for settings that depend on other fields or on
   /// files, which `ArmReader` and `ArmModel` read instead.
-  private(set) var reader: Setting<Arm>?
+  private(set) var reader: Setting<TrainingSettings>?
 
   /// Returns whether the setting has an effect on a given network architecture.
   var appliesToModel: @Sendable (ModelKind) -> Bool = { _ in true }
 
-  fileprivate let areEqual: @Sendable (Arm, Arm) -> Bool
+  fileprivate let areEqual: @Sendable (TrainingSettings, TrainingSettings) -> Bool
 
   /// The name of the field, such as `weight_decay`.
   package var name: String { definition.name }
@@ -69,6 +71,17 @@ package struct ArmSetting: Sendable {
     reader = Setting(name, documentation) { $0[keyPath: property] = try parse($1) }
   }
 
+  /// Returns a setting of `ArmSearch`, which `Experiment.readArm` reads.
+  static func search(
+    _ name: String, title: String? = nil, _ documentation: String, text: @escaping @Sendable (ArmSearch) -> String,
+    checkedBy check: @escaping @Sendable (DocumentField) throws -> Void
+  ) -> ArmSetting {
+    let column = SettingColumn(field: name, isNumeric: false) { .text(text($1)) }
+    var setting = ArmSetting(name, \.self, title: title, documentation, columns: [column], checkedBy: check)
+    setting.property = nil
+    return setting
+  }
+
   /// Returns a real-valued hyperparameter of gradient descent.
   static func hyperparameter(
     _ name: String, _ property: WritableProperty<Double>, in limits: ClosedRange<Double>, title: String? = nil,
@@ -101,20 +114,27 @@ package struct ArmSetting: Sendable {
   }
 }
 
-extension Arm {
-  /// Returns whether a setting has an effect on this arm.
+extension TrainingSettings {
+  /// Returns whether a setting has an effect beside these.
   package func uses(_ setting: ArmSetting) -> Bool {
     !(setting.requiresGradientDescent && isLinearProbe) && setting.appliesToModel(model)
-      && (setting.property != \Arm.gracePeriod || pruner != .none)
+      && (setting.property != \Self.gracePeriod || pruner != .none)
   }
+}
 
-  /// Returns whether both arms have the same value and sampling distributions for a setting. Also returns `true` if the
-  /// setting has no effect on one of the arms.
-  package func hasSame(_ setting: ArmSetting, as other: Arm) -> Bool {
-    guard uses(setting), other.uses(setting) else { return true }
+extension Arm {
+  /// Returns whether an alternative of both arms has the same value and distributions for a setting. Also returns
+  /// `true` if the setting has no effect on one of them.
+  package func hasSame(_ setting: ArmSetting, as other: Arm, inAlternative index: Int = 0) -> Bool {
+    let ours = alternatives[index]
+    var theirs = other.alternatives[index]
+    guard ours.uses(setting), theirs.uses(setting) else { return true }
+    guard setting.property != nil else {
+      return setting.columns.allSatisfy { $0.value(ours, search) == $0.value(theirs, other.search) }
+    }
     // `weights.assumptions` is ignored in the comparison, since it only records which fields the study file omits.
-    var other = other
-    other.weights?.assumptions = weights?.assumptions ?? []
-    return setting.areEqual(self, other) && dimensions(within: setting.name) == other.dimensions(within: setting.name)
+    theirs.weights?.assumptions = ours.weights?.assumptions ?? []
+    return setting.areEqual(ours, theirs)
+      && search.dimensions(within: setting.name) == other.search.dimensions(within: setting.name)
   }
 }

@@ -37,7 +37,7 @@ package enum ClassWeights: Codable, Sendable, Equatable {
 
   /// Reads the field `class_weights` of a study file. Classes that a mapping omits get the weight 1.
   /// - Parameters:
-  ///   - classes: the names of the dataset's classes; empty if the images have not been read.
+  ///   - classes: the names of the dataset's classes; empty to check only the syntax.
   ///   - others: in a multi-label dataset, the class names of the other labels. A mapping may contain these names, but
   ///     their weights are used only by the experiments of those labels.
   init(_ field: DocumentField, classes: [String] = [], ofOtherLabels others: [String] = []) throws {
@@ -59,11 +59,9 @@ package enum ClassWeights: Codable, Sendable, Equatable {
   }
 
   /// Throws if the number of weights differs from the number of classes, or if the weights would have no effect.
-  /// - Parameters:
-  ///   - classCount: the number of classes; `nil` if the files that define it have not been read.
-  ///   - batchSize: the arm's batch size; `nil` if the loss is computed over all images at once.
-  func check(_ field: DocumentField, classCount: Int?, batchSize: Int?) throws {
-    if case .values(let weights) = self, let classCount, weights.count != classCount {
+  /// - Parameter batchSize: the arm's batch size; `nil` if the loss is computed over all images at once.
+  func check(_ field: DocumentField, classCount: Int, batchSize: Int?) throws {
+    if case .values(let weights) = self, weights.count != classCount {
       throw field.error(expected: "one number for each of the \(classCount) classes", found: "\(weights.count)")
     }
     if self != .equal, batchSize == 1 {

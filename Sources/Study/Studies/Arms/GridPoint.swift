@@ -28,18 +28,15 @@ package struct GridPoint: Codable, Sendable, Equatable {
 }
 
 extension Arm {
-  /// The arm's name as it is written in the study file. All arms that are expanded from one grid share this name.
-  package var baseName: String { sweep?.baseName ?? name }
-
   /// Returns whether the grid of another arm varies every setting that the grid of this one varies.
   package func sharesLists(with other: Arm) -> Bool {
-    Set(sweep?.values.map(\.setting) ?? []).isSubset(of: other.sweep?.values.map(\.setting) ?? [])
+    Set(search.gridValues.map(\.setting)).isSubset(of: other.search.gridValues.map(\.setting))
   }
 
   /// Returns whether the two arms have equal values for every setting that both of their grids vary.
   package func hasSameGridValues(as other: Arm) -> Bool {
-    (sweep?.values ?? []).allSatisfy { value in
-      guard let otherValue = other.sweep?.values.first(where: { $0.setting == value.setting }) else { return true }
+    search.gridValues.allSatisfy { value in
+      guard let otherValue = other.search.gridValues.first(where: { $0.setting == value.setting }) else { return true }
       return otherValue == value
     }
   }

@@ -6,7 +6,7 @@ extension MitigationSettings {
     .list("mitigation", ifEmpty: "none") { $0.mitigations.map(\.type.name) },
     .number("mitigation.weight") { $0.mitigationWeight },
     // `mitigation.weight` shows a single weight, so an arm with several mitigations lists all weights in this column.
-    .list("mitigation.weights") { arm in arm.mitigations.count > 1 ? arm.mitigations.map { "\($0.weight)" } : [] },
+    .list("mitigation.weights") { $0.mitigations.count > 1 ? $0.mitigations.map { "\($0.weight)" } : [] },
     column("method") { $0.type.usesActivationMaps ? $0.method.rawValue : nil },
     column("target_layers") { $0.targetLayers.isEmpty ? "default" : $0.targetLayers.joined(separator: "+") },
     column("target_class") { $0.targetClass.rawValue },
@@ -20,7 +20,7 @@ extension MitigationSettings {
     .number("mitigation.delay_epochs") { $0.mitigations.map { Double($0.delayEpochs) }.max() },
   ]
 
-  /// Returns the numeric hyperparameters of `Arm.mitigations[index]`.
+  /// Returns the numeric hyperparameters of `TrainingSettings.mitigations[index]`.
   static func numericSettings(at index: Int) -> [NumericSetting] {
     [
       NumericSetting("mitigation.weight", \.mitigations[index].weight, in: StudyLimits.mitigationWeight),

@@ -7,27 +7,31 @@ package struct SettingColumn: Sendable {
 
   package let isNumeric: Bool
 
-  /// Returns the column's value for an arm; `nil` if there is none, as for `mitigation.weight` without a mitigation.
-  package let valueInArm: @Sendable (Arm) -> SettingValue?
+  /// Returns the column's value; `nil` if there is none, as for `mitigation.weight` without a mitigation.
+  package let value: @Sendable (TrainingSettings, ArmSearch) -> SettingValue?
 
   /// The name of the column, such as `mitigation_weight`.
   package var name: String { field.replacing(".", with: "_") }
 
-  static func number(_ field: String, _ number: @escaping @Sendable (Arm) -> Double?) -> SettingColumn {
-    SettingColumn(field: field, isNumeric: true) { number($0).map(SettingValue.number) }
+  package func value(in trial: Trial) -> SettingValue? {
+    value(trial.settings, trial.search)
   }
 
-  static func text(_ field: String, _ text: @escaping @Sendable (Arm) -> String?) -> SettingColumn {
-    SettingColumn(field: field, isNumeric: false) { text($0).map(SettingValue.text) }
+  static func number(_ field: String, _ number: @escaping @Sendable (TrainingSettings) -> Double?) -> SettingColumn {
+    SettingColumn(field: field, isNumeric: true) { settings, _ in number(settings).map(SettingValue.number) }
+  }
+
+  static func text(_ field: String, _ text: @escaping @Sendable (TrainingSettings) -> String?) -> SettingColumn {
+    SettingColumn(field: field, isNumeric: false) { settings, _ in text(settings).map(SettingValue.text) }
   }
 
   /// Returns a column whose value is a list of texts, joined with `+`.
   /// - Parameter placeholder: the value to show for an empty list.
   static func list(
-    _ field: String, ifEmpty placeholder: String? = nil, _ texts: @escaping @Sendable (Arm) -> [String]
+    _ field: String, ifEmpty placeholder: String? = nil, _ texts: @escaping @Sendable (TrainingSettings) -> [String]
   ) -> SettingColumn {
-    .text(field) { arm in
-      let texts = texts(arm)
+    .text(field) { settings in
+      let texts = texts(settings)
       return texts.isEmpty ? placeholder : texts.joined(separator: "+")
     }
   }
@@ -37,7 +41,7 @@ extension SettingColumn {
   /// The columns of all settings. A column's value is `nil` for an arm on which its setting has no effect.
   package static let all = ArmSetting.all.flatMap { setting in
     setting.columns.map { column in
-      SettingColumn(field: column.field, isNumeric: column.isNumeric) { $0.uses(setting) ? column.valueInArm($0) : nil }
+      SettingColumn(field: column.field, isNumeric: column.isNumeric) { $0.uses(setting) ? column.value($0, $1) : nil }
     }
   }
 
@@ -49,7 +53,6 @@ extension SettingColumn {
 
   /// Returns the columns whose values differ between the trials. Trials without a value in a column are ignored.
   package static func varying(among trials: [Trial]) -> [SettingColumn] {
-    let arms = trials.map(\.arm)
-    return all.filter { Set(arms.compactMap($0.valueInArm)).count > 1 }
+    all.filter { Set(trials.compactMap($0.value(in:))).count > 1 }
   }
 }

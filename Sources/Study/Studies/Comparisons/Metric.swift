@@ -102,12 +102,12 @@ package struct Metric: Sendable, Hashable {
   package func isDefined(for source: ImageSource) -> Bool {
     if let region = quantity.regionName { return source.regions.contains(.named(region)) }
     return switch quantity.requirement {
-    case .nothing: !quantity.needsMask || source.mayHaveMasks
+    case .nothing: !quantity.needsMask || source.hasMasks
     // Before the images are read, `classes` is empty.
     case .twoClasses: source.format.classes.count <= 2
     case .orderedClasses: source.customDataset?.settings.areClassesOrdered == true
     case .ownImages, .concepts: source.customDataset != nil
-    case .irrelevantRegions: source.mayHaveIrrelevantRegions
+    case .irrelevantRegions: source.hasIrrelevantRegions
     case .objects: source.customDataset != nil && !source.format.masksMarkIrrelevantRegion
     // Any variant suffices, so that one list of comparisons can serve several demos.
     case .variants: !source.variants.isEmpty

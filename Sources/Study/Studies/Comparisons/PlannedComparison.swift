@@ -64,7 +64,7 @@ extension Experiment {
     let compared = arms(named: planned.arm)
     // If the comparison names a single grid point, the grid values of the two arms do not have to match.
     let refersToGridPoint = (references + compared).contains {
-      $0.sweep != nil && ($0.name == planned.reference || $0.name == planned.arm)
+      $0.search.gridPoint != nil && ($0.name == planned.reference || $0.name == planned.arm)
     }
     return compared.flatMap { arm in
       references.filter { $0.name != arm.name && (refersToGridPoint || $0.hasSameGridValues(as: arm)) }.map {

@@ -93,7 +93,7 @@ package struct PseudoMaskManifest: Codable, Sendable, Equatable {
       configuredPath.map { URL(filePath: $0, relativeTo: file.directory).standardizedFileURL.path } == path
     }
 
-    return file.unresolved.experiments.compactMap(\.source.customDataset?.settings).contains { settings in
+    return file.outline.datasets.contains { settings in
       switch files {
       case .folder(let path): isPath(settings.maskFolder, of: path)
       case .table(let path): isPath(settings.source.layout?.table?.path, of: path)

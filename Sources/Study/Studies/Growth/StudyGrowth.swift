@@ -141,13 +141,14 @@ package struct StudyGrowth {
   private mutating func compare(_ old: Arm, _ new: Arm) {
     owner.old.arm = old.name
     owner.new.arm = new.name
+    let stored = old.alternatives[0].weights
     for setting in new.settings(differingFrom: old) {
-      guard setting == "weights", let file = new.weights, file.path == old.weights?.path else {
+      guard setting == "weights", let file = new.alternatives[0].weights, file.path == stored?.path else {
         // The field `model` may name the weights.
         for field in setting == "weights" ? [setting, "model"] : [setting] { require(field, false) }
         continue
       }
-      let part = file.digest == old.weights?.digest ? "classes" : "contents"
+      let part = file.digest == stored?.digest ? "classes" : "contents"
       require(setting, false, else: .described("the \(part) of \(file.title) have changed"))
     }
   }
@@ -169,13 +170,11 @@ extension Experiment {
 extension Arm {
   /// Returns the names of the settings whose values or distributions differ, wherever the files of weights are.
   fileprivate func settings(differingFrom other: Arm) -> [String] {
-    let alternatives = [self, other].map { arm in
-      var arm = arm
-      arm.updateAlternatives { $0.weights?.path = "" }
-      return arm.alternatives
-    }
+    var arms = [self, other]
+    for index in arms.indices { arms[index].updateAlternatives { $0.weights?.path = "" } }
     return ArmSetting.all.filter { setting in
-      !alternatives[0].elementsEqual(alternatives[1]) { $0.hasSame(setting, as: $1) }
+      alternatives.count != other.alternatives.count
+        || !alternatives.indices.allSatisfy { arms[0].hasSame(setting, as: arms[1], inAlternative: $0) }
     }.map(\.name)
   }
 }

@@ -38,8 +38,8 @@ package enum ImageSource: Codable, Sendable, Equatable {
     }
   }
 
-  /// The source of the regions; `masks` for a demo, and if the images have not been read.
-  package var region: RegionSource { (format.isResolved ? customDataset?.region : nil) ?? .masks }
+  /// The source of the regions; `masks` for a demo.
+  package var region: RegionSource { customDataset?.region ?? .masks }
 
   /// The split sizes for each fold of a cross-validation; `nil` without folds.
   package var foldCounts: [ImageCounts]? { customDataset?.foldCounts }
@@ -62,16 +62,15 @@ package enum ImageSource: Codable, Sendable, Equatable {
 
   package var regions: Set<Region> { generator?.regions ?? format.regions }
 
-  /// Whether any image has a mask; also `true` if the images have not been read.
-  var mayHaveMasks: Bool { !format.isResolved || !format.segments.isEmpty }
+  /// Whether any image has a mask.
+  var hasMasks: Bool { !format.segments.isEmpty }
 
-  /// Whether masks can mark an irrelevant region; also `true` if the images have not been read.
-  package var mayHaveIrrelevantRegions: Bool {
-    guard format.isResolved else { return true }
+  /// Whether masks can mark an irrelevant region.
+  package var hasIrrelevantRegions: Bool {
     // If the background (mask value 0) is relevant, another mask value has to mark an irrelevant region.
     let isBackgroundRelevant = format.membership(of: .inside)[0]
     let isEverythingRelevant = isBackgroundRelevant && format.regions == [.inside]
-    return mayHaveMasks && !isEverythingRelevant
+    return hasMasks && !isEverythingRelevant
   }
 
   /// The size of each split must be a multiple of this number. It is the number of classes for a built-in dataset,
@@ -109,7 +108,7 @@ package enum ImageSource: Codable, Sendable, Equatable {
 
   /// Returns an error message about a setting or metric that needs masks, if no image has one; otherwise `nil`.
   func missingMasksError(for name: String) -> String? {
-    guard !mayHaveMasks else { return nil }
+    guard !hasMasks else { return nil }
     return """
       `\(name)` needs masks, and no image has one. Add `masks` (a folder or a pattern), `annotations` or \
       `irrelevant_boxes` to `data`, or remove `\(name)`

@@ -9,12 +9,12 @@ import PixelProcessing
 /// because neither the study file nor the model file specifies them.
 extension Experiment {
   /// Returns a warning that lists the assumed inference settings of an arm's network; `nil` if there are none.
-  func assumedInferenceSettingsWarning(for arm: Arm) -> String? {
-    guard let file = arm.weights, !file.assumptions.isEmpty else { return nil }
+  func assumedInferenceSettingsWarning(for settings: TrainingSettings) -> String? {
+    guard let file = settings.weights, !file.assumptions.isEmpty else { return nil }
     let inference = InferenceSettings(
       classes: source.format.classes, size: PixelSize(rows: source.format.height, columns: source.format.width),
-      normalization: arm.inputNormalization ?? .inception,
-      activation: arm.classificationLoss == .crossEntropy ? .softmax : .sigmoid)
+      normalization: settings.inputNormalization ?? .inception,
+      activation: settings.classificationLoss == .crossEntropy ? .softmax : .sigmoid)
     let phrases = file.assumptions.map { "\(inference.phrase(of: $0)) (`\($0.fieldName)`)" }
     return "\(file.title): assuming \(phrases.joined(separator: "; "))"
   }
@@ -24,9 +24,8 @@ extension Experiment {
   /// - Throws: `WeightsError` if a network's file is missing or has changed.
   package func wrongInferenceSettingsWarnings(on training: ImageDataset) throws -> [DatasetWarning] {
     let sample = InferenceSettingsCheck.sample(ofClasses: training.classIndices)
-    let arms = alternatives
-    return try arms.compactMap(\.weights).uniqued().filter { !$0.assumptions.isEmpty }.compactMap { file in
-      let normalization = arms.first { $0.weights == file }?.inputNormalization
+    return try alternatives.compactMap(\.weights).uniqued().filter { !$0.assumptions.isEmpty }.compactMap { file in
+      let normalization = alternatives.first { $0.weights == file }?.inputNormalization
       // A network that was trained for other classes cannot be evaluated on this dataset's classes.
       guard let network = try file.thirdPartyNetwork(for: source.format, normalization: normalization),
         network.outputCount == source.format.classes.count, file.headChange == nil

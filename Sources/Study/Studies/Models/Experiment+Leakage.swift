@@ -7,8 +7,7 @@ extension Experiment {
   /// experiment. `test` and `validation` each have one element per fold.
   /// - Throws: `WeightsError` if a weights file that records its training images is missing or has changed.
   package func leakageWarnings(test: [ImageDataset], validation: [ImageDataset]) throws -> [DatasetWarning] {
-    let arms = alternatives
-    return try arms.compactMap(\.weights).uniqued().compactMap { file -> DatasetWarning? in
+    return try alternatives.compactMap(\.weights).uniqued().compactMap { file -> DatasetWarning? in
       let trainingHashes = try file.privateImages() ?? file.trainingImages()
 
       func overlap(with folds: [ImageDataset], noun: String) -> String? {
@@ -19,8 +18,9 @@ extension Experiment {
         return ofPatients > 0 ? "patients with the names or IDs of \(ofPatients) of the \(total.counted(noun))" : nil
       }
 
-      let armNames = arms.filter { $0.weights == file }.map { $0.baseName.isEmpty ? $0.name : $0.baseName }.uniqued()
-      let owners = arms.allSatisfy({ $0.weights == file }) ? "" : " of \(armNames.list("and"))"
+      let users = arms.filter { $0.alternatives.contains { $0.weights == file } }
+      let armNames = users.map { $0.baseName.isEmpty ? $0.name : $0.baseName }.uniqued()
+      let owners = alternatives.allSatisfy({ $0.weights == file }) ? "" : " of \(armNames.list("and"))"
       let weights = "the initial weights \(file.title)\(owners)"
       let remedy = "on images that the weights have never seen, or start from other weights."
       if let images = overlap(with: test, noun: "test image") {

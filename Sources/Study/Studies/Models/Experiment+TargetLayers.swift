@@ -2,9 +2,8 @@ import Documents
 import Networks
 
 extension Experiment {
-  /// The networks of the arms, except networks whose files have not been read. Other errors in building a network are
-  /// ignored here, since the parser has already reported them.
-  private var backbones: [Network] { arms.compactMap { try? $0.backbone(for: source.format) } }
+  /// The networks of the arms, except those that a stored study can no longer build.
+  private var backbones: [Network] { arms.compactMap { try? $0.alternatives[0].backbone(for: source.format) } }
 
   /// Whether HiResCAM and Grad-CAM give the same map in all arms.
   package var hasIdenticalCAMs: Bool {
@@ -20,15 +19,16 @@ extension Experiment {
 
   /// A line for each target layer of the evaluation or of a loss, with its feature-map size and receptive field.
   package var targetLayerDescriptions: [String] {
-    let hasSeveralModels = arms.contains { $0.model != arms[0].model }
-    return arms.flatMap { arm in
-      layerDescriptions(of: arm).map { hasSeveralModels ? "\(arm.model.name): \($0)" : $0 }
+    let all = arms.map(\.alternatives[0])
+    let hasSeveralModels = all.contains { $0.model != all[0].model }
+    return all.flatMap { settings in
+      layerDescriptions(of: settings).map { hasSeveralModels ? "\(settings.model.name): \($0)" : $0 }
     }.uniqued()
   }
 
-  private func layerDescriptions(of arm: Arm) -> [String] {
-    guard let network = try? arm.backbone(for: source.format) else { return [] }
-    let layers = (network.attributionLayers + arm.mitigations.flatMap(\.targetLayers)).uniqued()
+  private func layerDescriptions(of settings: TrainingSettings) -> [String] {
+    guard let network = try? settings.backbone(for: source.format) else { return [] }
+    let layers = (network.attributionLayers + settings.mitigations.flatMap(\.targetLayers)).uniqued()
     return layers.compactMap { layer in
       guard let geometry = network.mapGeometry(ofLayer: layer) else { return nil }
       let coverage = geometry.receptiveFieldCoversImage ? ", which covers the image" : ""

@@ -10,14 +10,8 @@ package enum ModelKind: Codable, Sendable, Equatable {
   /// A network from a file, or from a list of layers in the study file.
   case described(Network.Description)
 
-  /// The path of a file that has not been read, since the study file was parsed without reading other files.
-  case file(String)
-
   /// A vision transformer from the Hugging Face Hub or from a folder. `name` is the last component of its path.
   case transformer(name: String, TransformerConfiguration)
-
-  /// The Hub repository or the folder of a transformer whose configuration has not been read.
-  case unreadTransformer(String)
 
   /// A small network that is trained from scratch. Its five convolutions have the same feature-map sizes as the five
   /// blocks of VGG16.
@@ -29,9 +23,7 @@ package enum ModelKind: Codable, Sendable, Equatable {
   package var name: String {
     switch self {
     case .named(let name), .transformer(let name, _): name
-    case .unreadTransformer(let path): URL(filePath: path).lastPathComponent
     case .described(let description): description.name
-    case .file(let path): URL(filePath: path).deletingPathExtension().lastPathComponent
     }
   }
 
@@ -41,27 +33,17 @@ package enum ModelKind: Codable, Sendable, Equatable {
   /// Whether this is the name of an architecture that the program does not have.
   package var isUnknown: Bool { if case .named = self { architecture == nil } else { false } }
 
-  /// Whether the layers are known: `false` if they are in a file that has not been read.
-  var isResolved: Bool {
-    switch self {
-    case .named, .described, .transformer: true
-    case .file, .unreadTransformer: false
-    }
-  }
-
   /// The architecture; `nil` for ONNX files and lists of layers, and for unknown names.
   var architecture: Architecture? {
     switch self {
     case .named(let name): Architecture(named: name)
     case .transformer(let name, let configuration): Architecture(name: name, configuration: configuration)
-    case .described, .file, .unreadTransformer: nil
+    case .described: nil
     }
   }
 
   /// Whether the setting `global_pool` affects the model's head.
-  package var hasGlobalPool: Bool {
-    if case .unreadTransformer = self { true } else { architecture?.hasGlobalPool == true }
-  }
+  package var hasGlobalPool: Bool { architecture?.hasGlobalPool == true }
 
   /// Returns the network for images of a format, with one logit per class.
   /// - Parameter layers: the layers whose class activation maps are used; empty for the network's default.
@@ -80,7 +62,6 @@ package enum ModelKind: Codable, Sendable, Equatable {
     case .described(let description):
       network = try description.network(for: [format.height, format.width, description.channels])
         .replacingClassifier(classCount: classCount)
-    case .file(let path), .unreadTransformer(let path): throw NetworkError("\(path): the file has not been read")
     }
     if let error = network.layerNameError(in: layers) { throw LayerNameError(description: error) }
     // Store the default layers too, so that forward passes do not have to search for them.
@@ -92,7 +73,7 @@ package enum ModelKind: Codable, Sendable, Equatable {
   }
 }
 
-extension Arm {
+extension TrainingSettings {
   /// Returns the base network for images of a format. It includes the original head, which mitigations may replace.
   package func backbone(for format: ImageFormat) throws -> Network {
     var network = try model.network(for: format, layers: targetLayers, globalPool: globalPool)

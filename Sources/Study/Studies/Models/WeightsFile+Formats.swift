@@ -26,9 +26,8 @@ extension WeightsFile {
   }
 
   /// Returns the input normalization that the weights file, or a configuration file in its folder, declares. Returns
-  /// `nil` if the file has not been read, or if no declared normalization fits the network's input channels.
+  /// `nil` if no declared normalization fits the network's input channels.
   func declaredNormalization(for network: Network) throws -> InputNormalization? {
-    guard isResolved else { return nil }
     let data = try contents()
     var normalization = try configuration(in: data).normalization
     if path.hasSuffix(".\(Pipeline.fileExtension)") {
@@ -93,14 +92,14 @@ extension WeightsFile {
   /// if neither does, and for safetensors files.
   func declaredClasses() throws -> [String]? {
     if includesHead == true { return try exportedModel(in: contents()).classes }
-    guard isONNX, isResolved else { return nil }
+    guard isONNX else { return nil }
     let classes = try configuration(in: contents()).classes
     return classes.own ?? classes.beside
   }
 
   /// Returns the network for images of a format; `nil` unless this is an ONNX file that heatsweep has not exported.
   func thirdPartyNetwork(for format: ImageFormat, normalization: InputNormalization?) throws -> ThirdPartyNetwork? {
-    guard isONNX, isResolved else { return nil }
+    guard isONNX else { return nil }
     let data = try contents()
     guard !Pipeline.isExport(onnx: data) else { return nil }
     var options = InferenceSettings.Options()

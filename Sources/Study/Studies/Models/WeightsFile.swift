@@ -9,8 +9,8 @@ package struct WeightsFile: Codable, Sendable, Hashable {
   /// The path of the file. The parser makes the path absolute, since workers run in other directories.
   package var path: String
 
-  /// The SHA-256 of the contents, in hexadecimal; `nil` if the study was parsed only for validation, without its files.
-  package var digest: String?
+  /// The SHA-256 of the contents, in hexadecimal.
+  package var digest: String
 
   /// The number of training images whose hashes the file records for the data leakage check. It is 0 unless heatsweep
   /// trained the weights on image files.
@@ -40,12 +40,10 @@ package struct WeightsFile: Codable, Sendable, Hashable {
     return url.deletingLastPathComponent().lastPathComponent
   }
 
-  var isResolved: Bool { digest != nil }
-
   /// The key by which workers request the file from the coordinator. Files with the same digest have the same key.
-  package var requestKey: String { "weights \(digest ?? path)" }
+  package var requestKey: String { "weights \(digest)" }
 
-  package init(path: String, digest: String? = nil) {
+  package init(path: String, digest: String) {
     self.path = path
     self.digest = digest
   }
@@ -57,7 +55,7 @@ package struct WeightsFile: Codable, Sendable, Hashable {
 
   /// Reads a file, and checks that its weights fit a network.
   package init(contentsOf url: URL, for network: Network, output: String? = nil) throws {
-    self.init(path: url.path)
+    self.init(path: url.path, digest: "")
     self.output = isONNX ? output : nil
     let data = try unverifiedContents(at: URL(fileURLWithPath: path))
     digest = sha256(data)
@@ -74,8 +72,8 @@ package struct WeightsFile: Codable, Sendable, Hashable {
   }
 
   /// Returns the path, relative to `UserDirectory.data`, of the copy that is made if a study moves to another machine.
-  package func pathOfCopy() throws -> String {
-    "weights/\(try requireDigest()).\(isONNX ? "onnx" : "safetensors")"
+  package func pathOfCopy() -> String {
+    "weights/\(digest).\(isONNX ? "onnx" : "safetensors")"
   }
 
   /// Reads the weights for a network; throws `WeightsError` if the file is missing, has changed or does not fit.
@@ -101,8 +99,7 @@ package struct WeightsFile: Codable, Sendable, Hashable {
 
   /// Reads the file and verifies its digest; throws `WeightsError` if it is missing or has changed.
   package func contents() throws -> Data {
-    let expected = try requireDigest()
-    let path = try localPath()
+    let path = localPath()
     // Only regular files are read, since a path from another machine could name a device or a pipe, which might block
     // forever. A missing file is reported by the read below.
     if let status = URL(fileURLWithPath: path).fileStatus, status.st_mode & S_IFMT != S_IFREG {
@@ -110,11 +107,11 @@ package struct WeightsFile: Codable, Sendable, Hashable {
     }
     let data = try unverifiedContents(at: URL(fileURLWithPath: path))
     let found = sha256(data)
-    guard found == expected else {
+    guard found == digest else {
       throw WeightsError(
         """
         \(path): the weights have changed since the study began; restore the file or start a new study (expected \
-        SHA-256 \(expected), found \(found))
+        SHA-256 \(digest), found \(found))
         """)
     }
     return data
@@ -122,14 +119,9 @@ package struct WeightsFile: Codable, Sendable, Hashable {
 
   /// Returns the path of the file on this machine. The first existing candidate is used: the copy at `pathOfCopy()`,
   /// the original `path`, or a download of the same Hub repository.
-  private func localPath() throws -> String {
-    let copy = UserDirectory.data.appending(path: try pathOfCopy()).path
+  private func localPath() -> String {
+    let copy = UserDirectory.data.appending(path: pathOfCopy()).path
     let candidates = [copy, path, HubWeights(downloadedTo: path)?.file.path].compactMap(\.self)
     return candidates.first { FileManager.default.fileExists(atPath: $0) } ?? path
-  }
-
-  private func requireDigest() throws -> String {
-    guard let digest else { throw WeightsError("\(path): the file has not been read") }
-    return digest
   }
 }

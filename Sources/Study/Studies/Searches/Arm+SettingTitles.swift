@@ -8,7 +8,7 @@ extension Arm {
     let field = path.withoutIndex.dropFirst(path.root.count)
     let types = Set(alternatives.map { $0.mitigations.dropFirst(path.index).first?.type })
     guard name != path.withoutIndex, !field.isEmpty, field != ".type", types.count == 1, let type = types.first ?? nil,
-      type.formula == nil, mitigations.count(where: { $0.type == type }) == 1
+      type.formula == nil, alternatives[0].mitigations.count(where: { $0.type == type }) == 1
     else { return name }
     return type.rawValue + field
   }
@@ -18,7 +18,7 @@ extension Experiment {
   /// Returns the title of one of the `sweptSettings`, which may belong to another mitigation in each arm.
   package func title(ofSetting name: String) -> String {
     let sweeping = arms.filter {
-      $0.samples(name) || $0.sweep?.values.map(\.setting).contains(name) == true
+      $0.samples(name) || $0.search.gridValues.map(\.setting).contains(name)
     }
     return sweeping.map { $0.title(ofSetting: name) }.uniqued().joined(separator: " or ")
   }

@@ -4,13 +4,13 @@ import Search
 extension Arm {
   /// Returns the values that `start_from` gives to a `Trial.round`; empty if all its values are sampled.
   func startingValues(ofRound round: Int) -> SettingValues {
-    round < startFrom.count ? startFrom[round] : [:]
+    round < search.startFrom.count ? search.startFrom[round] : [:]
   }
 
   /// Reads the field `start_from`, and checks it against the arm's search space.
   /// - Parameter roundCount: the number of configurations that the search tries.
   mutating func readStartFrom(_ field: DocumentField, roundCount: Int) throws {
-    let paths = Dictionary(searchSpace.dimensions.map { (title(ofSetting: $0.name), $0.name) }) { $1 }
+    let paths = Dictionary(search.space.dimensions.map { (title(ofSetting: $0.name), $0.name) }) { $1 }
     let configurations = try field.configurations().map { item, values in
       (item: item, values: SettingValues(values.map { (paths[$0] ?? $0, $1) }) { $1 })
     }
@@ -22,20 +22,20 @@ extension Arm {
       for (name, value) in try item.entries(expected: "values") {
         try checkCanSample(value, of: paths[name.node.valueText] ?? name.node.valueText)
       }
-      guard searchSpace.canSample(values) else {
+      guard search.space.canSample(values) else {
         throw item.error("no trial of arm `\(name)` can have these values together; remove those that do not apply")
       }
     }
-    updateAlternatives { $0.startFrom = configurations.map(\.values) }
+    search.startFrom = configurations.map(\.values)
   }
 
   private func checkCanSample(_ field: DocumentField, of setting: String) throws {
-    let distributions = searchSpace.dimensions.filter { $0.name == setting }.map(\.distribution)
+    let distributions = search.space.dimensions.filter { $0.name == setting }.map(\.distribution)
     guard !distributions.isEmpty else {
-      let sampled = searchSpace.dimensions.map { "`\(title(ofSetting: $0.name))`" }.uniqued().list("and")
+      let sampled = search.space.dimensions.map { "`\(title(ofSetting: $0.name))`" }.uniqued().list("and")
       throw field.error("arm `\(name)` samples only \(sampled); remove this value, or give its setting a distribution")
     }
-    guard !searchSpace.canSample([setting: SettingValue(parsing: field.node.valueText)]) else { return }
+    guard !search.space.canSample([setting: SettingValue(parsing: field.node.valueText)]) else { return }
     let allowed = distributions.flatMap { distribution in
       distribution.bounds.map { ["\(SettingValue.number($0.lowerBound)) to \(SettingValue.number($0.upperBound))"] }
         ?? distribution.choices.map(\.description)

@@ -3,26 +3,31 @@ import Search
 
 extension Experiment {
   /// The `alternatives` of all arms: one configuration per combination of an arm's categorical values.
-  package var alternatives: [Arm] { arms.flatMap(\.alternatives) }
+  package var alternatives: [TrainingSettings] { arms.flatMap(\.alternatives) }
+
+  /// The `alternatives`, each with its arm.
+  package var namedAlternatives: [(arm: Arm, settings: TrainingSettings)] {
+    arms.flatMap { arm in arm.alternatives.map { (arm, $0) } }
+  }
 
   /// Whether the experiment is a hyperparameter search, by a grid or by sampling.
-  package var isSearch: Bool { arms.contains { $0.sweep != nil || $0.samplesTunedHyperparameters } }
+  package var isSearch: Bool { arms.contains { $0.search.gridPoint != nil || $0.samplesTunedHyperparameters } }
 
   /// Returns the number of an arm's trials, excluding its final trials. With `final_trials`, an arm that tunes nothing
   /// has only final trials, so the result is 0.
   package func searchTrialCount(of arm: Arm) -> Int {
     guard !arm.samplesTunedHyperparameters else { return trialsPerArm }
-    return finalTrials == nil ? min(trialsPerArm, distinctModelCount(of: arm)) : 0
+    return finalTrials == nil ? min(trialsPerArm, distinctModelCount(of: arm.alternatives)) : 0
   }
 
   /// Returns the maximum number of an arm's final trials: seeds times folds.
-  package func finalTrialCount(of arm: Arm) -> Int {
-    min((finalTrials ?? 0) * (source.foldCount ?? 1), distinctModelCount(of: arm))
+  package func finalTrialCount(of alternatives: [TrainingSettings]) -> Int {
+    min((finalTrials ?? 0) * (source.foldCount ?? 1), distinctModelCount(of: alternatives))
   }
 
   /// A deterministic arm gives one model per fold, which further seeds would only repeat.
-  private func distinctModelCount(of arm: Arm) -> Int {
-    arm.alternatives.allSatisfy(\.isDeterministic) ? source.foldCount ?? 1 : .max
+  private func distinctModelCount(of alternatives: [TrainingSettings]) -> Int {
+    alternatives.allSatisfy(\.isDeterministic) ? source.foldCount ?? 1 : .max
   }
 
   /// Returns the number of an arm's trials that exist from the start: all except the final trials of a search.
@@ -32,12 +37,13 @@ extension Experiment {
 
   /// Returns the maximum number of an arm's trials.
   package func trialCount(of arm: Arm) -> Int {
-    searchTrialCount(of: arm) + finalTrialCount(of: arm)
+    searchTrialCount(of: arm) + finalTrialCount(of: arm.alternatives)
   }
 
   /// Returns the number of an arm's models whose weights are kept. Before final trials, only the winner's are.
   package func keptModelCount(of arm: Arm) -> Int {
-    min(searchTrialCount(of: arm), finalTrials == nil ? .max : source.foldCount ?? 1) + finalTrialCount(of: arm)
+    min(searchTrialCount(of: arm), finalTrials == nil ? .max : source.foldCount ?? 1)
+      + finalTrialCount(of: arm.alternatives)
   }
 
   /// The maximum number of trials in all arms.
@@ -53,8 +59,8 @@ extension Experiment {
   /// cross-validation, all sampled settings are returned. With cross-validation, a narrow learning-rate range is left
   /// out, since its value differs between the folds of one configuration.
   package func tunedSettings(of arm: Arm) -> [String] {
-    arm.stages.flatMap { stage in
-      stage.searchSpace.dimensions.filter { source.foldCount == nil || !stage.variesOnlyReplicates($0) }.map(\.name)
+    arm.stages.map(\.search).flatMap { search in
+      search.space.dimensions.filter { source.foldCount == nil || !search.variesOnlyReplicates($0) }.map(\.name)
     }.uniqued()
   }
 }

@@ -12,11 +12,11 @@ package struct NumericSetting: Sendable {
   /// Reads `low` or `high` of a range.
   let parseBound: @Sendable (DocumentField) throws -> Double
 
-  /// Returns an error message if the value in an arm is outside the limits; otherwise `nil`.
-  let rangeError: @Sendable (Arm) -> String?
+  /// Returns an error message if the value is outside the limits; otherwise `nil`.
+  let rangeError: @Sendable (TrainingSettings) -> String?
 
-  /// Stores a sampled value in an arm. If `isInteger`, the value is a whole number.
-  let apply: @Sendable (inout Arm, Double) -> Void
+  /// Stores a sampled value. If `isInteger`, the value is a whole number.
+  let apply: @Sendable (inout TrainingSettings, Double) -> Void
 }
 
 extension NumericSetting {

@@ -15,7 +15,7 @@ extension Arm {
 
   /// Returns whether any stage samples a setting.
   package func samples(_ name: String) -> Bool {
-    stages.contains { $0.searchSpace.contains(name) }
+    stages.contains { $0.search.space.contains(name) }
   }
 
   /// Returns the arm from whose search space a `Trial.round` was sampled.

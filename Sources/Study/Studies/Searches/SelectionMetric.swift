@@ -55,7 +55,7 @@ package enum SelectionMetric: String, Codable, Sendable, CaseIterable {
 
 extension Experiment {
   /// Whether the validation score includes the robust accuracy.
-  package var scoreIncludesRobustness: Bool { source.mayHaveIrrelevantRegions && !evaluation.skipsRobustness }
+  package var scoreIncludesRobustness: Bool { source.hasIrrelevantRegions && !evaluation.skipsRobustness }
 
   /// The formula of the score on validation images.
   package var scoreDefinition: String {
@@ -73,13 +73,12 @@ extension Experiment {
 
   /// Whether models are chosen by their robust accuracy, which takes long to measure.
   package var comparesModelsByRobustness: Bool {
-    source.mayHaveIrrelevantRegions && (minSelectionAccuracy != nil || !evaluation.skipsRobustness)
+    source.hasIrrelevantRegions && (minSelectionAccuracy != nil || !evaluation.skipsRobustness)
   }
 
-  /// An error message if the selection metric needs groups and the dataset has none; otherwise `nil`. The check is
-  /// skipped until the images have been read.
+  /// An error message if the selection metric needs groups and the dataset has none; otherwise `nil`.
   var selectionMetricError: String? {
-    guard evaluation.metric == .worstGroupAccuracy, !source.format.classes.isEmpty, !source.format.hasGroupColumn else {
+    guard evaluation.metric == .worstGroupAccuracy, !source.format.hasGroupColumn else {
       return nil
     }
     return "`metric: worst_group_accuracy` needs groups; set `group` in `data`, or choose another `metric`"

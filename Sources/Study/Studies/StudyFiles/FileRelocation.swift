@@ -25,7 +25,7 @@ package struct FileRelocation: Sendable {
   package func relocated(_ trial: Trial) -> Trial {
     var trial = trial
     trial.experiment = relocated(trial.experiment)
-    trial.arm = relocated(trial.arm)
+    relocate(&trial.settings)
     return trial
   }
 
@@ -54,16 +54,12 @@ package struct FileRelocation: Sendable {
       dataset.settings = dataset.settings.mappingPaths { location(of: $0, fallback: $0 == root ? dataFolder : nil) }
       experiment.source = .custom(dataset)
     }
-    experiment.arms = experiment.arms.map(relocated)
+    for index in experiment.arms.indices { experiment.arms[index].updateAlternatives(relocate) }
     return experiment
   }
 
-  private func relocated(_ arm: Arm) -> Arm {
-    var arm = arm
-    arm.updateAlternatives { alternative in
-      if let path = alternative.weights?.path { alternative.weights?.path = location(of: path) }
-    }
-    return arm
+  private func relocate(_ settings: inout TrainingSettings) {
+    if let path = settings.weights?.path { settings.weights?.path = location(of: path) }
   }
 
   /// Returns the first path in the settings that does not exist; `nil` if all exist.

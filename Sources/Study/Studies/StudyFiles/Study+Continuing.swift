@@ -27,10 +27,10 @@ extension Study {
 extension Experiment {
   /// Returns the format of an arm's trials, which is Float32 unless it may have frozen layers that another speeds up.
   func usedPrecision(of arm: Arm) -> ProductFormat {
-    guard source.format.isResolved, usedPrecision != .float32 else { return .float32 }
-    let gains = arm.alternatives.contains { arm in
-      arm.isPretrained && arm.trainableLayers != .all
-        && (usedPrecision == .int16 || (try? arm.backbone(for: source.format))?.isMostlyDense == true)
+    guard usedPrecision != .float32 else { return .float32 }
+    let gains = arm.alternatives.contains { settings in
+      settings.isPretrained && settings.trainableLayers != .all
+        && (usedPrecision == .int16 || (try? settings.backbone(for: source.format))?.isMostlyDense == true)
     }
     return gains ? usedPrecision : .float32
   }

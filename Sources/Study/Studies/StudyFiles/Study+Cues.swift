@@ -44,9 +44,9 @@ extension Study {
       }
       var experiment = original
       for index in experiment.arms.indices {
-        experiment.arms[index].updateAlternatives { arm in
-          for (item, mitigation) in arm.mitigations.enumerated() {
-            arm.mitigations[item].ignored = all.first { $0.names == mitigation.ignored?.names }
+        experiment.arms[index].updateAlternatives { settings in
+          for (item, mitigation) in settings.mitigations.enumerated() {
+            settings.mitigations[item].ignored = all.first { $0.names == mitigation.ignored?.names }
           }
         }
       }

@@ -5,8 +5,8 @@ import Foundation
 /// A study file: YAML with the fields of `Study`, `Experiment` and `Arm`. An arm inherits the fields that it does not
 /// set from its experiment, and an experiment inherits from the study.
 ///
-/// Parsing reads no other file, so that mistakes are reported at once. `resolved(with:)` then reads the images and
-/// weights, and returns the `Study` that can be run.
+/// Parsing checks the syntax, and reads no other file. `resolved(with:)` then reads the images and weights, and
+/// builds the `Study` that can be run.
 package struct StudyFile {
   /// The file's name in error messages.
   package let name: String
@@ -16,9 +16,10 @@ package struct StudyFile {
   /// The directory against which relative paths are resolved.
   package let directory: URL
 
-  /// The study as far as it is known without reading other files. The metadata of the user's datasets, ONNX models and
-  /// weights are placeholders whose `isResolved` is `false`, and checks that depend on them are skipped.
-  package let unresolved: Study
+  package let outline: StudyOutline
+
+  /// Whether the field `subset` stands for the options `--trials` and `--images`.
+  var hasSubsetOptions = false
 
   /// The top-level mapping of the YAML document.
   package let root: DocumentField
@@ -33,7 +34,7 @@ package struct StudyFile {
     var storedStudy: Study?
   }
 
-  /// Parses and validates the text of a study file.
+  /// Parses the text of a study file.
   /// - Throws: `DocumentError` with the line and the field.
   package init(text: String, name: String, directory: URL = URL(filePath: ".")) throws {
     self.name = name
@@ -41,7 +42,7 @@ package struct StudyFile {
     // Without `directoryHint`, paths would be resolved against the parent directory.
     self.directory = URL(filePath: directory.path, directoryHint: .isDirectory)
     root = try DocumentField(document: text, file: name, expected: "a study").nestingSettingPaths()
-    unresolved = try Study(root, context: nil)
+    outline = try StudyOutline(root)
   }
 
   package init(path: String) throws {
@@ -61,7 +62,7 @@ package struct StudyFile {
   ) throws -> Study {
     let context = Context(
       directory: directory, datasets: datasets, skipsDamagedFiles: skippingDamagedFiles, storedStudy: storedStudy)
-    return try Study(root, context: context)
+    return try Study(self, context: context)
   }
 
   /// Returns an experiment with the metadata and digest of its images, but without its arms, which may need masks or
@@ -71,7 +72,7 @@ package struct StudyFile {
   package func resolvedExperiment(
     of experiment: String?, with datasets: DatasetStore, skippingDamagedFiles skipsDamagedFiles: Bool
   ) throws -> Experiment {
-    let names = unresolved.experiments.map(\.name)
+    let names = outline.experiments
     let wanted = experiment ?? names[0]
     guard let index = names.firstIndex(of: wanted) else {
       let hint = SpellingSuggestion.text(for: wanted, among: names)
@@ -80,6 +81,6 @@ package struct StudyFile {
     let fields = try root.fields(known: Study.topLevelNames)
     let field = try fields.required("experiments").items(expected: "experiments")[index]
     let context = Context(directory: directory, datasets: datasets, skipsDamagedFiles: skipsDamagedFiles)
-    return try Experiment(withoutArms: field, inheriting: fields, seed: unresolved.seed, context: context)
+    return try Experiment(withoutArms: field, inheriting: fields, seed: outline.seed, context: context)
   }
 }

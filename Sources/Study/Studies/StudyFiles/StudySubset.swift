@@ -17,6 +17,18 @@ package struct StudySubset: Codable, Sendable, Equatable, CustomStringConvertibl
     self.fullExperiments = fullExperiments
   }
 
+  fileprivate static let fieldNames = ["trials_per_arm", "images_per_split"]
+
+  static func limits(in field: DocumentField) throws -> (trials: Int?, images: Int?) {
+    let fields = try field.fields(known: fieldNames)
+    let trials = try fields["trials_per_arm"]?.integer(in: 1...Study.maxTrials)
+    let images = try fields["images_per_split"]?.integer(in: 1...ImageCounts.maxCount)
+    guard trials != nil || images != nil else {
+      throw field.error("empty subset; set `trials_per_arm`, `images_per_split` or both")
+    }
+    return (trials, images)
+  }
+
   /// A phrase such as `the first 2 trials of each arm, at most 400 images per split`.
   package var description: String {
     [
@@ -40,16 +52,13 @@ extension Study {
     return experiments.map(\.source.imageCountDivisor).first { !count.isMultiple(of: $0) }.map(ImageCounts.requirement)
   }
 
-  mutating func applySubset(_ field: DocumentField) throws {
-    let fields = try field.fields(known: ["trials_per_arm", "images_per_split"])
-    let trials = try fields["trials_per_arm"]?.integer(in: 1...Self.maxTrials)
-    let images = try fields["images_per_split"].map { field in
-      let count = try field.integer(in: 1...ImageCounts.maxCount)
-      if let requirement = unmetRequirement(imagesPerSplit: count) { throw field.error(expected: requirement) }
-      return count
-    }
-    guard trials != nil || images != nil else {
-      throw field.error("empty subset; set `trials_per_arm`, `images_per_split` or both")
+  mutating func applySubset(_ field: DocumentField, of file: StudyFile) throws {
+    let (trials, images) = try StudySubset.limits(in: field)
+    if let images, let requirement = unmetRequirement(imagesPerSplit: images) {
+      guard !file.hasSubsetOptions else {
+        throw DocumentError(file: file.name, "--images: expected \(requirement), found \(images)")
+      }
+      throw try field.fields(known: StudySubset.fieldNames).required("images_per_split").error(expected: requirement)
     }
     subset = StudySubset(trialsPerArm: trials, imagesPerSplit: images, fullExperiments: experiments)
     for index in experiments.indices {
@@ -64,12 +73,9 @@ extension StudyFile {
   /// Returns the file with a `subset` of at most `trials` per arm and `images` per split; unchanged if both are `nil`.
   package func subset(trials: Int?, images: Int?) throws -> StudyFile {
     guard trials != nil || images != nil else { return self }
-    guard unresolved.subset == nil else {
+    guard root.node[entry: "subset"] == nil else {
       throw DocumentError(
         file: name, field: "subset", "cannot be combined with --trials or --images; remove the field or the options")
-    }
-    if let images, let requirement = unresolved.unmetRequirement(imagesPerSplit: images) {
-      throw DocumentError(file: name, "--images: expected \(requirement), found \(images)")
     }
     let limits = [("trials_per_arm", trials), ("images_per_split", images)].compactMap { name, limit in
       limit.map { (name: name, value: YAMLValue.number($0)) }
@@ -82,6 +88,8 @@ extension StudyFile {
       throw DocumentError(
         file: name, "--trials and --images need a file in block style; write each top-level field on its own line")
     }
-    return try StudyFile(text: extended, name: name, directory: directory)
+    var file = try StudyFile(text: extended, name: name, directory: directory)
+    file.hasSubsetOptions = true
+    return file
   }
 }

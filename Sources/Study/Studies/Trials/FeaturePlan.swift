@@ -19,13 +19,13 @@ package enum FeaturePlan: Sendable {
 extension Trial {
   package var featurePlan: FeaturePlan {
     // The early return avoids building the network, which is expensive.
-    guard arm.allowedPlan != .recomputed else { return .recomputed }
+    guard settings.allowedPlan != .recomputed else { return .recomputed }
     let hasFrozenLayers = networkForTraining.featureLayerIndex != Network.imagesIndex
-    return hasFrozenLayers ? arm.allowedPlan : .recomputed
+    return hasFrozenLayers ? settings.allowedPlan : .recomputed
   }
 }
 
-extension Arm {
+extension TrainingSettings {
   /// The caching plan that the arm's settings allow, assuming that the network has frozen layers.
   fileprivate var allowedPlan: FeaturePlan {
     guard trainableLayers != .all, !augmentation.changesImages else { return .recomputed }

@@ -19,7 +19,7 @@ extension Study {
           trial.experiment.usedPrecision = usedPrecision
           trials.append(trial)
         }
-        for index in 0..<experiment.finalTrialCount(of: arm) where !arm.samplesTunedHyperparameters {
+        for index in 0..<experiment.finalTrialCount(of: arm.alternatives) where !arm.samplesTunedHyperparameters {
           let prefix = "\(experiment.name)-\(arm.name)-"
           trials.append(finalTrial(index, number: trials.count, idPrefix: prefix, of: arm, in: experiment))
         }
@@ -51,20 +51,20 @@ extension Study {
   /// or if the values are not in the arm's search space.
   package func applying(_ values: SettingValues, to trial: Trial) -> Trial? {
     guard let arm = arm(of: trial)?.arm.stage(ofRound: trial.round),
-      let index = arm.searchSpace.subspaceIndex(of: values)
+      let index = arm.search.space.subspaceIndex(of: values)
     else { return nil }
     var trial = trial
-    trial.arm = arm.alternative(at: index).applyingNumbers(of: values)
+    trial.search = arm.search
+    trial.settings = arm.alternatives[index].applyingNumbers(of: values)
     trial.sampledValues = values
-    if trial.isFinal { trial.arm.pruner = .none }
+    if trial.isFinal { trial.settings.pruner = .none }
     return trial
   }
 
-  /// Returns the study's experiment and arm to which a trial belongs; `nil` if the study lacks either. Unlike
-  /// `trial.arm`, the returned arm includes all its alternatives.
+  /// Returns the study's experiment and arm to which a trial belongs; `nil` if the study lacks either.
   package func arm(of trial: Trial) -> (experiment: Experiment, arm: Arm)? {
     guard let experiment = experiments.first(where: { $0.name == trial.experiment.name }) else { return nil }
-    return experiment.arms.first { $0.name == trial.arm.name }.map { (experiment, $0) }
+    return experiment.arms.first { $0.name == trial.armName }.map { (experiment, $0) }
   }
 
   /// Returns the final trials of a search, numbered from 0, which train the best configuration again with new seeds.
@@ -75,11 +75,12 @@ extension Study {
   package func finalTrials(repeating winner: Trial) -> [Trial] {
     guard let (experiment, arm) = arm(of: winner), arm.samplesTunedHyperparameters else { return [] }
     let prefix = trialID(replicate: winner.replicate - (winner.fold ?? 0), of: arm, in: experiment) + "."
-    return (0..<experiment.finalTrialCount(of: winner.arm)).map { index in
+    return (0..<experiment.finalTrialCount(of: [winner.settings])).map { index in
       var trial = finalTrial(index, number: index, idPrefix: prefix, of: arm, in: experiment)
       trial.winnerRound = winner.round
-      trial.arm = winner.arm
-      trial.arm.pruner = .none
+      trial.search = winner.search
+      trial.settings = winner.settings
+      trial.settings.pruner = .none
       trial.sampledValues = winner.sampledValues
       return trial
     }
@@ -108,7 +109,7 @@ extension Study {
     trial.isFinal = true
     trial.replicate += fullTrialsPerArm(in: experiment)
     trial.seed = RandomGenerator.derive(seed, "experiment", experiment.name, "final", "\(index)")
-    trial.arm.pruner = .none
+    trial.settings.pruner = .none
     trial.experiment.usedPrecision = experiment.usedPrecision(of: arm)
     return trial
   }
@@ -116,8 +117,7 @@ extension Study {
   private func trial(number: Int, id: String, replicate: Int, of arm: Arm, in experiment: Experiment) -> Trial {
     let point = point(replicate: replicate, of: arm, in: experiment)
     let given = arm.startingValues(ofRound: replicate / (experiment.source.foldCount ?? 1))
-    let (subspace, values) = arm.searchSpace.sample(at: point, given: given)
-    let sampledArm = arm.alternative(at: subspace).applyingNumbers(of: values)
+    let (subspace, values) = arm.search.space.sample(at: point, given: given)
     let trainingSeed = RandomGenerator.derive(seed, "experiment", experiment.name, "training", "\(replicate)")
     // A worker needs only the trial's own arm, and the numbers of images in its fold.
     var trialExperiment = experiment
@@ -128,11 +128,12 @@ extension Study {
     }
     var trial = Trial(
       number: number, id: id, replicate: replicate, seed: trainingSeed, imageSeed: imageSeed(of: experiment),
-      experiment: trialExperiment, arm: sampledArm)
+      experiment: trialExperiment, arm: arm)
+    trial.settings = arm.alternatives[subspace].applyingNumbers(of: values)
     trial.instructionSet = instructionSet
     trial.requiredDevice = RequiredDevice(rawValue: device.rawValue)  // `nil` for `auto` and `any`.
     trial.allowsMixedPrecision = allowsMixedPrecision && experiment.usedPrecision != .float32
-    if !arm.isAdaptive { trial.sampledValues = values }
+    if !arm.search.isAdaptive { trial.sampledValues = values }
     return trial
   }
 
@@ -140,14 +141,14 @@ extension Study {
   private func point(replicate: Int, of arm: Arm, in experiment: Experiment) -> [Double] {
     // All folds of one repetition of a cross-validation get the same point, except for a narrow learning-rate range.
     let repetition = replicate / (experiment.source.foldCount ?? 1)
-    let dimensions = arm.searchSpace.dimensions
-    guard arm.sampler == .random else {
+    let dimensions = arm.search.space.dimensions
+    guard arm.search.sampler == .random else {
       return SobolSampler(dimensions: dimensions.count, seed: searchSeed(of: experiment)).point(repetition)
     }
     // The seed depends on the setting's name but not on the arm, so that arms with the same distribution sample the
     // same value.
     return dimensions.map { dimension in
-      let index = arm.variesOnlyReplicates(dimension) ? replicate : repetition
+      let index = arm.search.variesOnlyReplicates(dimension) ? replicate : repetition
       // Seeds depend on the spelling of this label, which therefore must not change.
       let label = dimension.name.replacing("_", with: " ")
       return RandomSampler.position(
@@ -157,18 +158,22 @@ extension Study {
 
   /// Returns the seed of the images that all trials of an experiment share.
   package func imageSeed(of experiment: Experiment) -> UInt64 {
-    RandomGenerator.derive(seed, "experiment", experiment.name, "images")
+    experiment.imageSeed(inStudyWith: seed)
   }
 }
 
-extension Arm {
+extension Experiment {
+  package func imageSeed(inStudyWith seed: UInt64) -> UInt64 {
+    RandomGenerator.derive(seed, "experiment", name, "images")
+  }
+}
+
+extension TrainingSettings {
   /// Returns this alternative with its numeric settings replaced by the sampled `values`. Non-numeric values are
   /// ignored, since an alternative already has them.
-  fileprivate func applyingNumbers(of values: SettingValues) -> Arm {
-    var arm = self
-    for (name, value) in values {
-      if let setting = NumericSetting(named: name), let number = value.number { setting.apply(&arm, number) }
+  fileprivate func applyingNumbers(of values: SettingValues) -> TrainingSettings {
+    values.reduce(into: self) { settings, value in
+      if let number = value.value.number { NumericSetting(named: value.key)?.apply(&settings, number) }
     }
-    return arm
   }
 }

@@ -19,19 +19,19 @@ extension Trial {
       "seed": "\(seed)", "image_seed": "\(imageSeed)", "source": experiment.source.identityRecord, "fold": fold,
       "group": groupDigest, "images": experiment.images.identityValues,
       "precision": experiment.usedPrecision.rawValue.unless("float32"), "instruction_set": instructionSet?.rawValue,
-      "mixed_precision": allowsMixedPrecision.unless(false), "settings": arm.identityRecord,
+      "mixed_precision": allowsMixedPrecision.unless(false), "settings": settings.identityRecord,
       // The values of a Bayesian sampler are unknown until the trial begins, so its search space is hashed.
-      "search": arm.isAdaptive ? arm.searchSpace.identityRecord : nil,
+      "search": search.isAdaptive ? search.space.identityRecord : nil,
     ]
     return record.digest
   }
 
   /// Whether a Bayesian sampler chooses among several `Arm.alternatives`, such as optimizers, when the trial begins.
-  fileprivate var hasDeferredChoice: Bool { hasDeferredValues && arm.searchSpace.subspaces.count > 1 }
+  fileprivate var hasDeferredChoice: Bool { hasDeferredValues && search.space.subspaces.count > 1 }
 
   /// The digest of the images' group labels; `nil` if training does not depend on the groups.
   private var groupDigest: String? {
-    let mayUseGroups = arm.alwaysUsesGroups(of: experiment.source.format) || hasDeferredChoice
+    let mayUseGroups = settings.mitigations.usesGroups(of: experiment.source.format) || hasDeferredChoice
     // Counterexamples (bias-conflicting samples) are excluded from ordinary training, which affects every arm.
     let hasCounterexamples = experiment.source.format.groups == CounterexampleGroup.names
     return mayUseGroups || hasCounterexamples ? experiment.source.customDataset?.group?.digest : nil
@@ -47,12 +47,11 @@ extension Study {
   }
 }
 
-extension Arm {
-  /// All settings except `sampler` and `start_from`, which affect a trial only through its other settings.
+extension TrainingSettings {
   fileprivate var identityRecord: IdentityRecord {
     [
       "model": model.identityRecord, "target_layers": targetLayers,
-      "weights": weights.map { ($0.digest ?? "") + ($0.output ?? "") },
+      "weights": weights.map { $0.digest + ($0.output ?? "") },
       "preprocessing.mean": inputNormalization?.mean, "preprocessing.std": inputNormalization?.standardDeviation,
       "preprocessing.channels": inputNormalization?.channelOrder.rawValue.unless("rgb"),
       "global_pool": globalPool.rawValue.unless("token_avg"),
@@ -82,7 +81,7 @@ extension ModelKind {
     func json(_ value: some Encodable) -> String? { (try? JSONEncoder.stable.encode(value)).map { sha256($0) } }
 
     return switch self {
-    case .named(let name), .file(let name), .unreadTransformer(let name): ["name": name]
+    case .named(let name): ["name": name]
     case .described(let description): ["layers": json(description)]
     case .transformer(let name, let configuration): ["name": name, "configuration": json(configuration)]
     }

@@ -9,7 +9,7 @@ extension Trial {
   /// come from another machine, and their values determine how much memory is allocated.
   package var rejectionReason: String? {
     // The order matters: later checks would trap on invalid numbers of images.
-    storedValueError ?? imageCountError ?? arm.conflictingSettingsError ?? networkError
+    storedValueError ?? imageCountError ?? settings.conflictingSettingsError ?? networkError
   }
 
   /// An error message about the first value that could not come from a valid study file of any version; otherwise
@@ -19,7 +19,7 @@ extension Trial {
       (0...Study.maxTrials).error(for: number, of: "number"),
       (0...Study.maxTrials).error(for: replicate, of: "replicate"),
     ]
-    return experiment.valueError ?? errors.firstError ?? experiment.valueError(of: arm)
+    return experiment.valueError ?? errors.firstError ?? experiment.valueError(of: settings, inArm: armName)
   }
 
   fileprivate var imageCountError: String? {
@@ -27,17 +27,17 @@ extension Trial {
     // memory-mapped.
     let allowed = experiment.source.customDataset == nil ? 1...ImageCounts.maxCount : StudyLimits.imageCount
     return DatasetSplit.allCases.map { allowed.error(for: experiment.images[$0], of: "images.\($0)") }
-      .firstError ?? (1...experiment.images.training).error(for: arm.batchSize, of: "batch_size")
+      .firstError ?? (1...experiment.images.training).error(for: settings.batchSize, of: "batch_size")
   }
 
   private var networkError: String? {
     do {
-      let network = try arm.backbone(for: experiment.source.format)
-      if let normalization = arm.inputNormalization, !normalization.isValid(channels: network.imageChannels) {
+      let network = try settings.backbone(for: experiment.source.format)
+      if let normalization = settings.inputNormalization, !normalization.isValid(channels: network.imageChannels) {
         return "preprocessing: expected a mean and a standard deviation per channel"
       }
-      if let error = arm.networkError(in: network, for: experiment.source.format) { return error }
-      if arm.refit, let error = arm.refitError(on: experiment.source) { return error }
+      if let error = settings.networkError(in: network, for: experiment.source.format) { return error }
+      if settings.refit, let error = settings.refitError(on: experiment.source) { return error }
       return experiment.evaluation.unsupportedMethodError(of: network).map { "evaluation: \($0)" }
     } catch {
       return "model: \(error)"
@@ -56,9 +56,13 @@ extension Study {
   private func configurations(like trials: [Trial]) -> [Trial] {
     experiments.flatMap { experiment -> [Trial] in
       guard var trial = trials.first(where: { $0.experiment.name == experiment.name }) else { return [] }
-      return experiment.alternatives.map { arm in
-        trial.arm = arm
-        return trial
+      return experiment.arms.flatMap { arm in
+        trial.armName = arm.name
+        trial.search = arm.search
+        return arm.alternatives.map { settings in
+          trial.settings = settings
+          return trial
+        }
       }
     }
   }
@@ -67,7 +71,7 @@ extension Study {
   package func rejectionReason(among trials: [Trial]) -> String? {
     func firstError(in trials: [Trial], _ error: (Trial) -> String?) -> String? {
       trials.map { trial in
-        error(trial).map { "arm `\(trial.arm.name)` of experiment `\(trial.experiment.name)`: \($0)" }
+        error(trial).map { "arm `\(trial.armName)` of experiment `\(trial.experiment.name)`: \($0)" }
       }.firstError
     }
 
@@ -93,7 +97,9 @@ extension Study {
         return "arms: expected at least one, and unique names"
       }
       return experiment.valueError
-        ?? experiment.arms.flatMap(\.stages).flatMap(\.alternatives).map(experiment.valueError(of:)).firstError
+        ?? experiment.arms.flatMap(\.stages).flatMap { arm in
+          arm.alternatives.map { experiment.valueError(of: $0, inArm: arm.name) }
+        }.firstError
     }
     return (errors + experimentErrors).firstError
   }
@@ -132,25 +138,25 @@ extension Experiment {
     return errors.firstError
   }
 
-  fileprivate func valueError(of arm: Arm) -> String? {
+  fileprivate func valueError(of settings: TrainingSettings, inArm name: String) -> String? {
     let classCount = source.format.classes.count
     // The learning rate is checked separately, since a linear probe stores the rate 0, which a study file cannot set.
-    let settings = ArmSetting.all.filter { $0.name != ArmSetting.learningRateName }.flatMap(\.numericSettings)
-    let mitigationSettings = arm.mitigations.indices.flatMap(MitigationSettings.numericSettings(at:))
-    var errors = (settings + mitigationSettings).map { $0.rangeError(arm) }
+    let numeric = ArmSetting.all.filter { $0.name != ArmSetting.learningRateName }.flatMap(\.numericSettings)
+    let mitigationSettings = settings.mitigations.indices.flatMap(MitigationSettings.numericSettings(at:))
+    var errors = (numeric + mitigationSettings).map { $0.rangeError(settings) }
     errors += [
-      (0...StudyLimits.learningRate.upperBound).error(for: arm.learningRate, of: ArmSetting.learningRateName),
-      nameError(arm.name, of: "arms.name"),
-      arm.weights?.digest.flatMap { nameError($0, of: "the digest of the weights") },
+      (0...StudyLimits.learningRate.upperBound).error(for: settings.learningRate, of: ArmSetting.learningRateName),
+      nameError(name, of: "arms.name"),
+      settings.weights.flatMap { nameError($0.digest, of: "the digest of the weights") },
     ]
-    errors += arm.learningRateMultipliers.map {
+    errors += settings.learningRateMultipliers.map {
       LearningRateMultiplier.allowedFactors.error(for: $0.factor, of: "lr_multipliers")
     }
-    errors += arm.mitigations.map(\.typeMismatchError)
-    if arm.mitigations.contains(where: { $0.ignored?.isValid(classCount: classCount) == false }) {
+    errors += settings.mitigations.map(\.typeMismatchError)
+    if settings.mitigations.contains(where: { $0.ignored?.isValid(classCount: classCount) == false }) {
       errors.append("ignore: damaged")
     }
-    if case .values(let weights) = arm.classWeights,
+    if case .values(let weights) = settings.classWeights,
       weights.count != classCount || !weights.allSatisfy(ClassWeights.allowedRange.contains)
     {
       errors.append("class_weights: expected \(classCount) positive numbers")

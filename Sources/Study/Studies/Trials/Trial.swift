@@ -22,9 +22,14 @@ package struct Trial: Codable, Sendable, Equatable {
   /// The experiment, without its arms. In a cross-validation, its split sizes are those of `fold`.
   package var experiment: Experiment
 
-  /// The arm, with `sampledValues` applied. While `hasUnsampledValues` is `true`, the sampled settings hold
+  package var armName: String
+
+  /// The search of the arm, in the stage that this trial belongs to.
+  package var search: ArmSearch
+
+  /// The settings, with `sampledValues` applied. While `hasUnsampledValues` is `true`, the sampled ones hold
   /// placeholders, which serve only to estimate the trial's cost.
-  package var arm: Arm
+  package var settings: TrainingSettings
 
   /// The sampled hyperparameters. Conditional hyperparameters that are inactive for this trial are absent.
   package var sampledValues: SettingValues = [:]
@@ -48,6 +53,7 @@ package struct Trial: Codable, Sendable, Equatable {
   /// Whether the training steps use mixed precision on a device of PyTorch that has bfloat16 in hardware.
   package var allowsMixedPrecision = false
 
+  /// Creates a trial with the first of an arm's alternatives.
   package init(
     number: Int, id: String, replicate: Int, seed: UInt64, imageSeed: UInt64, experiment: Experiment, arm: Arm
   ) {
@@ -57,8 +63,13 @@ package struct Trial: Codable, Sendable, Equatable {
     self.seed = seed
     self.imageSeed = imageSeed
     self.experiment = experiment
-    self.arm = arm
+    armName = arm.name
+    search = arm.search
+    settings = arm.alternatives[0]
   }
+
+  /// See `Arm.baseName`.
+  package var armBaseName: String { search.gridPoint?.baseName ?? armName }
 
   /// The fold of a cross-validation on which the model is tested; `nil` without folds.
   package var fold: Int? { experiment.source.foldCount.map { replicate % $0 } }
@@ -68,7 +79,9 @@ package struct Trial: Codable, Sendable, Equatable {
   package var round: Int { replicate / (experiment.source.foldCount ?? 1) }
 
   /// The number of training steps over all epochs. The last batch of an epoch may be smaller than the others.
-  package var stepCount: Int { arm.epochs * ((experiment.images.training + arm.batchSize - 1) / arm.batchSize) }
+  package var stepCount: Int {
+    settings.epochs * ((experiment.images.training + settings.batchSize - 1) / settings.batchSize)
+  }
 
   /// Whether this is a final trial that trains the best configuration of a search again.
   package var repeatsWinner: Bool { winnerRound != nil }
@@ -77,7 +90,7 @@ package struct Trial: Codable, Sendable, Equatable {
   package var isTested: Bool { isFinal || experiment.finalTrials == nil }
 
   /// Whether a Bayesian sampler on the coordinator chooses the trial's values when it begins.
-  package var hasDeferredValues: Bool { arm.isAdaptive && !isFinal }
+  package var hasDeferredValues: Bool { search.isAdaptive && !isFinal }
 
   /// Whether the trial's hyperparameters come from a Bayesian sampler that has not chosen them yet.
   package var hasUnsampledValues: Bool { hasDeferredValues && sampledValues.isEmpty }

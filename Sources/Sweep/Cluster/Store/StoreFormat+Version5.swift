@@ -23,5 +23,47 @@ extension StoreFormat {
           '"classificationLoss":"normalized_sigmoid_') AS BLOB)
         """)
     }
+    try separateSettingsFromArms(in: database)
+  }
+
+  /// An arm was its first alternative, with the others and the search inside it. A trial had such an arm too.
+  private static func separateSettingsFromArms(in database: Database) throws {
+    func search(of arm: String) -> String {
+      let keys = [("gridPoint", "sweep"), ("space", "searchSpace"), ("sampler", "sampler"), ("startFrom", "startFrom")]
+      return "json_object(\(keys.map { "'\($0)', json_extract(\(arm), '$.\($1)')" }.joined(separator: ", ")))"
+    }
+    func settings(of arm: String) -> String {
+      let keys = ["name", "sweep", "searchSpace", "sampler", "startFrom", "otherAlternatives", "earlierStages"]
+      return "json_remove(\(arm), \(keys.map { "'$.\($0)'" }.joined(separator: ", ")))"
+    }
+
+    let own = "json_extract(CAST(payload AS TEXT), '$.train.trial.arm')"
+    try database.execute(
+      """
+      UPDATE trial SET payload = CAST(json_set(json_remove(CAST(payload AS TEXT), '$.train.trial.arm'),
+        '$.train.trial.armName', json_extract(\(own), '$.name'), '$.train.trial.search', \(search(of: own)),
+        '$.train.trial.settings', \(settings(of: own))) AS BLOB)
+      WHERE instr(CAST(payload AS TEXT), '{"train":') = 1
+      """)
+    // The arms of earlier stages come before the arm that contains them.
+    let rows = try database.rows(
+      """
+      SELECT path FROM study, json_tree(CAST(resolved AS TEXT))
+      WHERE json_valid(CAST(resolved AS TEXT)) AND key = 'otherAlternatives' AND path NOT LIKE '%otherAlternatives%'
+      ORDER BY length(path) DESC
+      """)
+    let arm = "json_extract(CAST(resolved AS TEXT), ?1)"
+    for row in rows {
+      let path: String = try row["path"]
+      try database.execute(
+        """
+        UPDATE study SET resolved = CAST(json_set(CAST(resolved AS TEXT), ?1, json_object(
+          'name', json_extract(\(arm), '$.name'), 'search', \(search(of: arm)),
+          'earlierStages', json_extract(\(arm), '$.earlierStages'),
+          'alternatives', json((SELECT json_group_array(\(settings(of: "value")))
+            FROM (SELECT \(arm) AS value UNION ALL SELECT value FROM json_each(\(arm), '$.otherAlternatives'))))
+        )) AS BLOB)
+        """, [path])
+    }
   }
 }

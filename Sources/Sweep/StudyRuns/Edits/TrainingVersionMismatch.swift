@@ -81,7 +81,7 @@ package struct TrainingVersionMismatch: CustomStringConvertible {
 
   /// Lists up to five trials by their IDs, and more than five as counts per arm.
   private static func summary(of trials: [Trial]) -> String {
-    let arms = trials.map { "\($0.experiment.name)-\($0.arm.name)" }
+    let arms = trials.map { "\($0.experiment.name)-\($0.armName)" }
     let counts = arms.uniqued().map { arm in "\(arms.count { $0 == arm }) of \(arm)" }
     let names = trials.count > 5 ? counts : trials.map(\.id)
     return "\(trials.count.counted("trial")) (\(names.joined(separator: ", ")))"

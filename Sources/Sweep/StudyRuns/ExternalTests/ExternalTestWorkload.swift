@@ -49,7 +49,7 @@ package struct ExternalTestWorkload: Workload {
       let read: @Sendable () throws -> Data = { try Data(contentsOf: file, options: .alwaysMapped) }
       let digest = blake2b(try read())
       loaders[digest] = { (try read(), file.path) }
-      if let weights = record.trial.arm.weights { loaders[weights.requestKey] = { weights.dataForWorkers } }
+      if let weights = record.trial.settings.weights { loaders[weights.requestKey] = { weights.dataForWorkers } }
       return ChunkTask.Model(trial: record.trial, digest: digest)
     }
     let list = try JSONEncoder.stable.encode(models)

@@ -100,7 +100,7 @@ extension ExternalTest {
     var batchesByIndices: [[Int]: ImageBatch] = [:]
     for (model, trial) in zip(job.models, job.records.map(\.trial)) {
       let predictsMasks = regionOverlaps[trial.id] != nil
-      guard predictsMasks, armsWithExamples.insert(trial.arm.name).inserted else { continue }
+      guard predictsMasks, armsWithExamples.insert(trial.armName).inserted else { continue }
       let examples = try TrialExamples(regionsIn: images) { indices in
         let batch = batchesByIndices[indices] ?? ImageBatch(images, indices)
         batchesByIndices[indices] = batch

@@ -89,7 +89,7 @@ extension TrialRecord {
     let problem = state == .pruned || isUsable ? nil : exclusionReason
     let reason = problem ?? (stored.state == .backoff ? stored.failureReason : nil)
     var row = DashboardTrial(
-      number: stored.number, id: stored.id, experiment: trial.experiment.name, arm: trial.arm.name,
+      number: stored.number, id: stored.id, experiment: trial.experiment.name, arm: trial.armName,
       state: DashboardTrial.State(self, stored), worker: stored.worker, reason: reason?.firstLine)
     row.attempts = stored.attempts
     row.replicate = trial.replicate

@@ -38,7 +38,7 @@ package struct HeatmapFeed {
     let heatmaps = (try? render(record, OutputEntry.models.url(in: directory.url))) ?? []
     return heatmaps.map {
       DashboardHeatmap(
-        trial: trial.id, experiment: trial.experiment.name, arm: trial.arm.name, className: $0.className,
+        trial: trial.id, experiment: trial.experiment.name, arm: trial.armName, className: $0.className,
         fractionInside: $0.fractionInside, width: $0.format.width, height: $0.format.height, png: $0.png)
     }
   }

@@ -6,9 +6,9 @@ extension Study {
   /// - Parameter trials: at least one trial of each arm.
   package func estimatedDiskUsage(like trials: [Trial]) -> Double {
     var arms: Set<[String]> = []
-    return trials.filter { arms.insert([$0.experiment.name, $0.arm.name]).inserted }.reduce(0) { sum, trial in
+    return trials.filter { arms.insert([$0.experiment.name, $0.armName]).inserted }.reduce(0) { sum, trial in
       let experiment = fullExperiments.first { $0.name == trial.experiment.name } ?? trial.experiment
-      let count = experiment.arms.first { $0.name == trial.arm.name }.map(experiment.keptModelCount) ?? 0
+      let count = experiment.arms.first { $0.name == trial.armName }.map(experiment.keptModelCount) ?? 0
       return sum + Double(count) * Double(trial.modelBytes)
     }
   }
@@ -18,7 +18,7 @@ extension Study {
   package func estimatedCacheUsage(like trials: [Trial]) -> (features: Double, crops: Double) {
     var features: [[String]: Double] = [:]
     var crops: [[String]: Double] = [:]
-    for var trial in validConfigurations(like: trials).flatMap(\.branches) where trial.arm.isPretrained {
+    for var trial in validConfigurations(like: trials).flatMap(\.branches) where trial.settings.isPretrained {
       let network = trial.networkForTraining
       let source = trial.experiment.source
       let headInputCount = trial.trainsOnHeadInputs(of: network) ? network.headInputShape.count : 0
@@ -45,8 +45,9 @@ extension Trial {
   fileprivate var modelBytes: Int {
     let weightCounts = branches.flatMap { branch in
       let network = branch.networkForTraining
-      let trained = Set(arm.trainableLayers.parameterNames(of: network))
-      return network.parameterDeclarations.filter { !arm.isPretrained || trained.contains($0.name) }.map(\.shape.count)
+      let trained = Set(settings.trainableLayers.parameterNames(of: network))
+      return network.parameterDeclarations.filter { !settings.isPretrained || trained.contains($0.name) }.map(
+        \.shape.count)
     }
     let exampleBytes = TrialExamples.maxFileSize(for: experiment.source.format) / Self.exampleCompression
     return MemoryLayout<Float>.size * weightCounts.reduce(0, +) + exampleBytes

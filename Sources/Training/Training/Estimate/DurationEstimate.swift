@@ -61,7 +61,7 @@ package struct DurationEstimate {
     let work = TrialWork(of: trial, network: network)
     let whole = forwardSeconds(of: network, from: .pixels)
     // Heatmaps begin at the features also if all layers are trained.
-    let trainsAllLayers = trial.arm.trainableLayers == .all
+    let trainsAllLayers = trial.settings.trainableLayers == .all
     let fromFeatures = forwardSeconds(of: trainsAllLayers ? trial.network : network, from: .features)
     let start: Start =
       if trial.trainsOnHeadInputs(of: network) {
@@ -97,21 +97,24 @@ package struct DurationEstimate {
 
   /// Returns the time of a training step per image. With small batches, much of it is the update of the weights.
   private mutating func trainingSeconds(of trial: Trial, _ network: Network, from start: Start) -> Double {
-    let arm = trial.arm
+    let settings = trial.settings
     // A heatmap loss adds little to a step of many layers, but differentiates a head twice.
-    let differentiatesHeadTwice = arm.trainableLayers == .head && trial.featurePlan == .cachedForHeatmaps
-    let runsAllLayersAgain = arm.mitigations.contains { $0.input == .allLayers }
+    let differentiatesHeadTwice = settings.trainableLayers == .head && trial.featurePlan == .cachedForHeatmaps
+    let runsAllLayersAgain = settings.mitigations.contains { $0.input == .allLayers }
     let factor = runsAllLayersAgain || differentiatesHeadTwice ? Self.secondPassFactor : 1
     // A backward pass counts as two forward passes.
     if isNominal { return 3 * start.nominalSeconds(in: network) * factor }
-    let batchSize = min(arm.isLinearProbe ? trial.experiment.images.training : arm.batchSize, start.maxBatchSize)
+    let batchSize = min(
+      settings.isLinearProbe ? trial.experiment.images.training : settings.batchSize, start.maxBatchSize)
     // Only powers of two are measured, since a sweep may have many batch sizes.
     let count = 1 << (Int.bitWidth - 1 - max(batchSize, 1).leadingZeroBitCount)
-    let seconds = measured("step \(start) \(arm.trainableLayers) \(arm.optimizer)", of: network, imageCount: count) {
-      let names = arm.trainableLayers.parameterNames(of: network)
+    let seconds = measured(
+      "step \(start) \(settings.trainableLayers) \(settings.optimizer)", of: network, imageCount: count
+    ) {
+      let names = settings.trainableLayers.parameterNames(of: network)
       let input = Self.input(of: network, at: start, count: count)
       var parameters = network.initialParameters(seed: 0)
-      var optimizer = arm.newOptimizer
+      var optimizer = settings.newOptimizer
       return Self.duration {
         let variables = parameters.requiringGradients(for: names)
         let loss = Self.logits(of: network, variables, input, from: start).sum()

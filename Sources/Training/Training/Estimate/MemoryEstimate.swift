@@ -47,11 +47,11 @@ private struct MemoryEstimate {
     let format = trial.experiment.source.format
     data = Self.bytesPerImage * trial.imageCount + Double(ImageSets.Source(of: trial).generatedBytes)
     let inference = min(Double(ImageBatch.maxSize * 3 * format.pixelsPerImage), ImageBatch.maxValueCount)
-    let batch = max(Double(trial.arm.batchSize * 3 * format.pixelsPerImage), inference)
+    let batch = max(Double(trial.settings.batchSize * 3 * format.pixelsPerImage), inference)
     prefetched = 4 * Double(Prefetcher.maxThreads + 1) * batch
     for branch in trial.branches {
       let network = branch.networkForTraining
-      let trained = Set(branch.arm.trainableLayers.parameterNames(of: network))
+      let trained = Set(branch.settings.trainableLayers.parameterNames(of: network))
       let values = network.parameterDeclarations.map {
         Double($0.shape.count) * (Self.copiesPerWeight + (trained.contains($0.name) ? Self.copiesPerTrainedWeight : 0))
       }
@@ -63,11 +63,11 @@ private struct MemoryEstimate {
 
   /// Returns the size of what a step keeps for its backward pass, and of a pass without gradients.
   private static func activations(of trial: Trial, _ network: Network) -> Double {
-    let runsAllLayersAgain = trial.arm.mitigations.contains { $0.input == .allLayers }
+    let runsAllLayersAgain = trial.settings.mitigations.contains { $0.input == .allLayers }
     let layers = network.layers.dropFirst(runsAllLayersAgain ? 0 : network.featureLayerIndex + 1)
     let perImage = layers.reduce(0) { $0 + Double($1.shape.count) } * (runsAllLayersAgain ? 3 : 1)
     let inference = Double(ImageBatch.size) * 3 * network.peakValueCount
-    return 4 * (Double(trial.arm.batchSize) * perImage + inference)
+    return 4 * (Double(trial.settings.batchSize) * perImage + inference)
   }
 
   /// Returns the size of the inputs of linear classifiers, and of the features, crops and regions that are not in
@@ -77,11 +77,12 @@ private struct MemoryEstimate {
     let headInputs = network.hasSmallHeadInput ? 4 * Double(network.headInputShape.count) * trial.imageCount : 0
     let crops = trial.hasStep && maxFeatureBytes == 0 ? Double(format.recordSize) * trial.imageCount : 0
     let features = 4 * Double(network.featureShape.count) * trial.imageCount
-    let isStored = trial.arm.isPretrained && features <= Double(maxFeatureBytes)
-    let isInMemory = trial.arm.trainableLayers != .all && !isStored && features <= Double(FeatureCache.maxBytesInMemory)
+    let isStored = trial.settings.isPretrained && features <= Double(maxFeatureBytes)
+    let isInMemory =
+      trial.settings.trainableLayers != .all && !isStored && features <= Double(FeatureCache.maxBytesInMemory)
     let regionCount =
-      trial.arm.ignored?.numbers.isEmpty == false ? min(trial.imageCount, Double(Concepts.maxImageCount)) : 0
-    return headInputs * (trial.arm.isLinearProbe ? 2 : 1) + crops + regionCount * Double(format.pixelsPerImage)
+      trial.settings.ignored?.numbers.isEmpty == false ? min(trial.imageCount, Double(Concepts.maxImageCount)) : 0
+    return headInputs * (trial.settings.isLinearProbe ? 2 : 1) + crops + regionCount * Double(format.pixelsPerImage)
       + (isInMemory ? features : 0)
   }
 }

@@ -51,14 +51,14 @@ package struct TrialWork {
   ///   - trial: one of `Trial.branches`.
   ///   - network: its `networkForTraining`.
   package init(of trial: Trial, network: Network) {
-    let arm = trial.arm
+    let settings = trial.settings
     let counts = trial.experiment.images
     let classCount = network.classCount
     // A linear probe is fitted again in each inner fold, and once more with the validation images.
-    let fitCount = arm.refit ? 2 + ModelFitting.maxInnerFoldCount : 1
-    trained = fitCount * (arm.isLinearProbe ? Self.lbfgsIterations : arm.epochs) * counts.training
-    if !arm.isLinearProbe, arm.hasMitigation(that: .pairsImages) { trained *= 2 }
-    validated = (arm.isLinearProbe ? 1 : arm.epochs) * counts.validation
+    let fitCount = settings.refit ? 2 + ModelFitting.maxInnerFoldCount : 1
+    trained = fitCount * (settings.isLinearProbe ? Self.lbfgsIterations : settings.epochs) * counts.training
+    if !settings.isLinearProbe, settings.hasMitigation(that: .pairsImages) { trained *= 2 }
+    validated = (settings.isLinearProbe ? 1 : settings.epochs) * counts.validation
     explained = trial.isTested ? min(counts.validation, Tester.thresholdImagesPerClass * classCount) + counts.test : 0
     let sampleSize = PooledFeatures(of: network).map(OODDetectorFitting.sampleSize) ?? 0
     classified = counts.validation + min(counts.training, sampleSize) + min(counts.validation, sampleSize) + explained
@@ -73,8 +73,8 @@ package struct TrialWork {
     }
 
     let key = Self.featureKey(of: trial, network)
-    if arm.trainableLayers != .all { addFeatures(of: trial, key: key) }
-    if trial.experiment.learnsRegionsFromAttention(arm) {
+    if settings.trainableLayers != .all { addFeatures(of: trial, key: key) }
+    if trial.experiment.learnsRegionsFromAttention(settings) {
       stored[key + ["attention", trial.halfOfFolds]] = min(counts.training, LocalizerFit.attendedImageCount)
     }
     addEditedImages(of: trial, classCount: classCount, key: key)
@@ -82,7 +82,7 @@ package struct TrialWork {
 
   /// Returns a key that is equal for trials with the same frozen layers and images.
   private static func featureKey(of trial: Trial, _ network: Network) -> [String] {
-    let weights = trial.arm.weights?.requestKey ?? trial.id
+    let weights = trial.settings.weights?.requestKey ?? trial.id
     return [trial.experiment.name, weights, network.identity, "\(network.featureLayerIndex)"]
   }
 
@@ -91,31 +91,31 @@ package struct TrialWork {
     let total = counts.total
     // All labels share the features of the unchanged images.
     stored[[trial.experiment.baseName] + key.dropFirst()] = total
-    if trial.arm.isLinearProbe, trial.arm.hasMitigation(that: .pairsImages) {
-      stored[key + ["pairs", trial.arm.name]] = min(total, MitigationKind.probePairCount)
+    if trial.settings.isLinearProbe, trial.settings.hasMitigation(that: .pairsImages) {
+      stored[key + ["pairs", trial.armName]] = min(total, MitigationKind.probePairCount)
     }
-    if trial.hasStep { stored[key + ["step", trial.arm.usesPredictedRegion ? trial.halfOfFolds : ""]] = total }
+    if trial.hasStep { stored[key + ["step", trial.settings.usesPredictedRegion ? trial.halfOfFolds : ""]] = total }
     guard trial.featurePlan == .cachedViews else { return }
     let count = trial.fold == nil ? counts.training : total
-    let regions = trial.experiment.learnsRegionsFromAttention(trial.arm) ? trial.halfOfFolds : ""
-    stored[key + ["arm", trial.arm.name, regions]] = count * CachedViews.storedVersionCount(imageCount: count)
+    let regions = trial.experiment.learnsRegionsFromAttention(trial.settings) ? trial.halfOfFolds : ""
+    stored[key + ["arm", trial.armName, regions]] = count * CachedViews.storedVersionCount(imageCount: count)
   }
 
   private mutating func addEditedImages(of trial: Trial, classCount: Int, key: [String]) {
     let experiment = trial.experiment
     let source = experiment.source
     let counts = experiment.images
-    let exchangesRegions = source.mayHaveIrrelevantRegions && source.format.backgroundClass == nil
+    let exchangesRegions = source.hasIrrelevantRegions && source.format.backgroundClass == nil
     let testsRobustness = exchangesRegions && !experiment.evaluation.skipsRobustness
     let isValidated = testsRobustness || experiment.minSelectionAccuracy != nil
-    let validatesEpochs = trial.arm.comparesEpochs || (isValidated && trial.arm.firstPrunableEpoch != nil)
-    let validationCount = validatesEpochs ? trial.arm.epochs : (isValidated ? 1 : 0)
+    let validatesEpochs = trial.settings.comparesEpochs || (isValidated && trial.settings.firstPrunableEpoch != nil)
+    let validationCount = validatesEpochs ? trial.settings.epochs : (isValidated ? 1 : 0)
     let validation = exchangesRegions ? validationCount * counts.validation : 0
     let test = testsRobustness ? counts.test : 0
     let variants = experiment.evaluation.skipsVariants ? 0 : source.variants.count * counts.test
     let passesPerSwap = source.region.centerBox == nil ? 2 : 4
     let swaps =
-      trial.arm.seesOnlyCenter || !trial.runsSwapTest ? 0 : passesPerSwap * min(experiment.sampleSize, counts.test)
+      trial.settings.seesOnlyCenter || !trial.runsSwapTest ? 0 : passesPerSwap * min(experiment.sampleSize, counts.test)
     // Each cue has two versions of about a twelfth of the sample, since the edits of many cues stop early.
     let cueCount = experiment.findsConcepts ? Concept.numbers.count + EditableProperty.allCases.count + 1 : 0
     let sampled = cueCount * min(experiment.sampleSize / 6, counts.test)
@@ -127,7 +127,7 @@ package struct TrialWork {
     // The stored features count in any case, since the final trials need them.
     let exchanged = validation + (trial.isTested ? test : 0)
     let otherwiseEdited = trial.isTested ? others : 0
-    guard trial.arm.trainsPretrainedHead else {
+    guard trial.settings.trainsPretrainedHead else {
       let donorCount = min(counts.training, classCount * RegionDonors.maxCountPerClass(classCount: classCount))
       let rankingCount = (exchangesRegions ? validationCount : 0) + (testsRobustness && trial.isTested ? 1 : 0)
       editedFromPixels = (1 + secondExchanges) * exchanged + otherwiseEdited + rankingCount * donorCount
@@ -145,7 +145,7 @@ package struct TrialWork {
 }
 
 extension Trial {
-  var hasStep: Bool { arm.hasMitigation(that: .cropsToRegion) }
+  var hasStep: Bool { settings.hasMitigation(that: .cropsToRegion) }
 
   /// A text that is equal for the folds that share a localizer.
   var halfOfFolds: String { "\((fold ?? 0) % 2)" }

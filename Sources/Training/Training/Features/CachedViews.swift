@@ -42,7 +42,7 @@ enum CachedViews {
     var hash = BLAKE2b()
     // The format and the settings of a valid trial can be encoded.
     hash.update((try? JSONEncoder.stable.encode(format)) ?? Data())
-    hash.update((try? JSONEncoder.stable.encode(trial.arm.mitigationsExceptLogitOffsets)) ?? Data())
+    hash.update((try? JSONEncoder.stable.encode(trial.settings.mitigationsExceptLogitOffsets)) ?? Data())
     hash.update(sorted.map(\.key).joined(separator: "\n"))
     // With a `mask_fraction`, the split decides which masks are used.
     hash.update(Data(loader.mitigations.flatMap(\.masks.isUsed).map { $0 ? 1 : 0 }))

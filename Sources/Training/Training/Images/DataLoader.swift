@@ -49,15 +49,15 @@ package struct DataLoader {
 
   /// - Parameter input: the training images of `images`, or their features.
   package init(trial: Trial, network: Network, images: TrialImages, input: ModelInput) {
-    let arm = trial.arm
+    let settings = trial.settings
     self.input = input
     seed = trial.seed
-    batchSize = arm.batchSize
+    batchSize = settings.batchSize
     imageShape = network.inputShape
-    augmentation = arm.augmentation
-    reweighting = arm.mitigations.compactMap { $0.implementation.reweighting(of: input.images) }.first
-    mitigations = arm.mitigations.map { AppliedMitigation($0, to: images, network, seed: trial.imageSeed) }
-    logitOffsets = arm.mitigations.logitOffsets(of: images.training)
+    augmentation = settings.augmentation
+    reweighting = settings.mitigations.compactMap { $0.implementation.reweighting(of: input.images) }.first
+    mitigations = settings.mitigations.map { AppliedMitigation($0, to: images, network, seed: trial.imageSeed) }
+    logitOffsets = settings.mitigations.logitOffsets(of: images.training)
   }
 
   var trainingImages: ImageDataset { input.images }

@@ -22,9 +22,9 @@ final class SharedEvaluation: SharedFeatures {
   private let stored: StoredFeatures
   private var probe: (network: FittedNetwork, regression: LogisticRegression)?
 
-  /// Returns `nil` unless `Arm.trainsPretrainedHead`.
+  /// Returns `nil` unless `TrainingSettings.trainsPretrainedHead`.
   init?(of trial: Trial, sets: ImageSets, pretrained weights: PretrainedWeights?, stored: StoredFeatures) {
-    guard trial.arm.trainsPretrainedHead else { return nil }
+    guard trial.settings.trainsPretrainedHead else { return nil }
     self.trial = trial
     self.sets = sets
     self.weights = weights

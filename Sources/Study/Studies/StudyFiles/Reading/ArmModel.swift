@@ -9,8 +9,8 @@ import Networks
 struct ArmModel {
   /// A cache of the models that an experiment's arms share, since reading a model or its weights may take seconds.
   struct Cache {
-    /// The base of relative paths; `nil` to read no files.
-    let directory: URL?
+    /// The base of relative paths.
+    let directory: URL
 
     /// The loaded models. A key has the YAML text of each of `fieldNames` (`nil` if not set), and then the global
     /// pooling.
@@ -29,20 +29,18 @@ struct ArmModel {
   let globalPool: GlobalPool
   let weights: WeightsFile?
   let inputNormalization: InputNormalization?
-
-  /// The network; `nil` if it depends on files that are not read.
-  let network: Network?
+  let network: Network
 
   /// All fields that the initializer reads, except the fields that `globalPool(in:)` reads.
   private static let fieldNames = ["model", "target_layers", "weights", "preprocessing", "classification_loss"]
 
-  private init(_ fields: DocumentFields, in experiment: Experiment, directory: URL?) throws {
+  private init(_ fields: DocumentFields, in experiment: Experiment, directory: URL) throws {
     let format = experiment.source.format
     let explicitNormalization = try fields["preprocessing"].map { try InputNormalization($0) }
     let pool = try Self.globalPool(in: fields)
     let layers = try fields["target_layers"]?.layerNames() ?? []
     let (kind, network, embeddedWeights) = try Self.readModel(fields, for: format, layers: layers, in: directory)
-    try network?.validate(against: fields, normalization: explicitNormalization, evaluation: experiment.evaluation)
+    try network.validate(against: fields, normalization: explicitNormalization, evaluation: experiment.evaluation)
 
     var weights = embeddedWeights
     if let field = fields["weights"], try field.weightsSpecifier() != "auto" {
@@ -50,31 +48,32 @@ struct ArmModel {
     } else if let field = fields["model"], case .pretrained = try ModelField(field) {
       weights = try field.weights(for: kind, network: network, directory: directory)
     }
-    let normalization = try explicitNormalization ?? network.flatMap { try weights?.declaredNormalization(for: $0) }
-    let fileClasses = try network == nil ? nil : weights?.declaredClasses()
+    let declared = try weights?.declaredNormalization(for: network)
+    let normalization = explicitNormalization ?? declared
+    let fileClasses = try weights?.declaredClasses()
     weights?.headChange = fileClasses.flatMap { HeadChange(from: $0, to: format.classes) }
 
     // For an ONNX file that heatsweep did not export, the inference settings that the file does not state are guessed.
     let thirdParty =
-      try network == nil ? nil : weights?.thirdPartyNetwork(for: format, normalization: explicitNormalization)
+      try weights?.thirdPartyNetwork(for: format, normalization: explicitNormalization)
     if let thirdParty {
       if let reason = thirdParty.untrainableReason { throw try fields.required("model").error(reason) }
       weights?.assumptions = thirdParty.assumptions(
         for: experiment.source, areClassesKnown: fileClasses != nil, isNormalizationKnown: normalization != nil,
         isLossKnown: fields["classification_loss"] != nil)
-    } else if normalization == nil, weights?.isResolved == true {
+    } else if normalization == nil {
       weights?.assumptions = [.preprocessing]
     }
     // Values that equal the default are stored as if they were not set, so that spelling out a default in the study
     // file does not invalidate existing results.
     let defaultLayers =
-      layers.isEmpty || network == nil ? [] : (try? kind.network(for: format, globalPool: pool))?.attributionLayers
+      layers.isEmpty ? [] : (try? kind.network(for: format, globalPool: pool))?.attributionLayers
     targetLayers = layers == defaultLayers ? [] : layers
     self.kind = kind
     globalPool = kind.hasGlobalPool ? pool : .tokenAndAverage
     self.network = network
     self.weights = weights
-    let isDefault = normalization == .inception && thirdParty == nil && Self.lacksNormalization(weights, of: network)
+    let isDefault = normalization == .inception && thirdParty == nil && declared == nil
     inputNormalization = isDefault ? nil : normalization ?? thirdParty?.inference.normalization
   }
 
@@ -85,19 +84,11 @@ struct ArmModel {
     return try fields["global_pool"]?.choice(GlobalPool.self) ?? (trainsOnlyHead ? .tokenAndAverage : .average)
   }
 
-  /// Returns whether `weights` is `nil` (random initialization), or is a file that was read and declares no
-  /// normalization.
-  private static func lacksNormalization(_ weights: WeightsFile?, of network: Network?) -> Bool {
-    guard let weights else { return true }
-    guard let network, weights.isResolved else { return false }
-    return (try? weights.declaredNormalization(for: network)) == nil
-  }
-
   /// Reads the field `model`. Only the file of a model has embedded weights.
   private static func readModel(
-    _ fields: DocumentFields, for format: ImageFormat, layers: [String], in directory: URL?
-  ) throws -> (kind: ModelKind, network: Network?, embeddedWeights: WeightsFile?) {
-    if let field = fields["model"], let directory, case .pretrained(let model) = try ModelField(field) {
+    _ fields: DocumentFields, for format: ImageFormat, layers: [String], in directory: URL
+  ) throws -> (kind: ModelKind, network: Network, embeddedWeights: WeightsFile?) {
+    if let field = fields["model"], case .pretrained(let model) = try ModelField(field) {
       // Errors in the architecture are reported separately, since the `catch` below attributes errors to the image
       // size.
       do {
@@ -109,15 +100,12 @@ struct ArmModel {
     do {
       let model = try fields["model"].map { try ModelField($0).model(for: format, directory: directory) }
       let kind = model?.kind ?? .compact
-      let network =
-        kind.isResolved && format.isResolved
-        ? try kind.network(for: format, layers: layers, globalPool: globalPool(in: fields)) : nil
+      let network = try kind.network(for: format, layers: layers, globalPool: globalPool(in: fields))
       return (kind, network, model?.weights)
     } catch let error as LayerNameError {
       throw (fields["target_layers"] ?? fields.mapping).error("\(error)")
     } catch let error where error is NetworkError || error is WeightsError {
-      let size = "\(format.height) x \(format.width) pixels"
-      let problem = format.isResolved ? "the model does not fit images of \(size): " : ""
+      let problem = "the model does not fit images of \(format.height) x \(format.width) pixels: "
       // The default model supports all sizes from 32 x 32 on.
       let advice = fields["model"] == nil ? ". Set a `size` of at least [32, 32] in `data`, or another `model`" : ""
       throw (fields["model"] ?? fields.mapping).error("\(problem)\(error)\(advice)")
@@ -126,8 +114,7 @@ struct ArmModel {
 }
 
 extension Network {
-  /// Throws for errors that do not depend on the weights, so that users see these errors before downloading any
-  /// weights.
+  /// Throws for errors that do not depend on the weights.
   fileprivate func validate(
     against fields: DocumentFields, normalization: InputNormalization?, evaluation: EvaluationPlan
   ) throws {

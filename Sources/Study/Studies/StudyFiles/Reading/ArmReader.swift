@@ -20,94 +20,87 @@ struct ArmReader {
 
   /// - Parameter ranges: the numeric ranges of the search space. In `fields`, each range is replaced by its upper
   ///   bound.
-  func arm(named name: String, ranges: [SearchDimension]) throws -> Arm {
-    var arm = try armWithDefaults(named: name)
+  func settings(ranges: [SearchDimension]) throws -> TrainingSettings {
+    var settings = try defaults()
     // `pruner` is read first, since it determines whether `grace_period` is among the used settings.
-    arm.pruner = try fields["pruner"]?.choice(PrunerKind.self) ?? arm.pruner
-    let defaultMultipliers = arm.learningRateMultipliers
-    try fields.read(usedSettings(of: arm).compactMap(\.reader), into: &arm)
-    if let field = fields["lr_multipliers"], !arm.isLinearProbe {
-      arm.learningRateMultipliers = try LearningRateMultiplier.list(field, defaults: defaultMultipliers)
+    settings.pruner = try fields["pruner"]?.choice(PrunerKind.self) ?? settings.pruner
+    let defaultMultipliers = settings.learningRateMultipliers
+    try fields.read(ArmSetting.all.filter(settings.uses).compactMap(\.reader), into: &settings)
+    if let field = fields["lr_multipliers"], !settings.isLinearProbe {
+      settings.learningRateMultipliers = try LearningRateMultiplier.list(field, defaults: defaultMultipliers)
     }
-    try readMitigations(into: &arm)
+    try readMitigations(into: &settings)
     if let field = fields["class_weights"] {
       let labels = experiment.source.labelSet.map { $0.labels + $0.omitted } ?? []
-      arm.classWeights = try ClassWeights(
+      settings.classWeights = try ClassWeights(
         field, classes: experiment.source.format.classes, ofOtherLabels: labels.flatMap(MultiLabel.classes))
     }
-    try validate(arm)
-    if !arm.isLinearProbe { try validate(arm, atLowerBoundsOf: ranges) }
-    return arm
+    try validate(settings)
+    if !settings.isLinearProbe { try validate(settings, atLowerBoundsOf: ranges) }
+    return settings
   }
 
-  /// Returns the settings that have an effect on an arm.
-  ///
-  /// When a study file is first checked, no other file is read, so the network and the default optimizer may be
-  /// unknown. In that case, all settings are returned.
-  func usedSettings(of arm: Arm) -> [ArmSetting] {
-    let isOptimizerKnown = model.network != nil || fields["optimizer"] != nil
-    return isOptimizerKnown ? ArmSetting.all.filter(arm.uses) : ArmSetting.all
-  }
-
-  /// Returns an arm with default values. Only the fields on which defaults may depend are read, so that no other field
+  /// Returns the default values. Only the fields on which defaults may depend are read, so that no other field
   /// can change a default.
-  private func armWithDefaults(named name: String) throws -> Arm {
-    // A linear probe ignores the learning rate, the epochs and the batch size (see `Arm.uses`), and is stored and
+  private func defaults() throws -> TrainingSettings {
+    // A linear probe ignores the learning rate, the epochs and the batch size (see `uses`), and is stored and
     // hashed with these placeholder values.
-    var arm = Arm(name: name, learningRate: 0, epochs: 1, batchSize: 1)
-    arm.model = model.kind
-    arm.targetLayers = model.targetLayers
-    arm.globalPool = model.globalPool
-    arm.weights = model.weights
-    arm.inputNormalization = model.inputNormalization
-    arm.trainableLayers = try fields["trainable_layers"].map(TrainableLayers.init) ?? .all
-    arm.optimizer = try fields["optimizer"]?.choice(OptimizerKind.self) ?? arm.defaultOptimizer(on: model.network)
-    arm.applyDefaults(on: model.network, in: experiment)
-    return arm
+    var settings = TrainingSettings(learningRate: 0, epochs: 1, batchSize: 1)
+    settings.model = model.kind
+    settings.targetLayers = model.targetLayers
+    settings.globalPool = model.globalPool
+    settings.weights = model.weights
+    settings.inputNormalization = model.inputNormalization
+    settings.trainableLayers = try fields["trainable_layers"].map(TrainableLayers.init) ?? .all
+    settings.optimizer =
+      try fields["optimizer"]?.choice(OptimizerKind.self) ?? settings.defaultOptimizer(on: model.network)
+    settings.applyDefaults(on: model.network, in: experiment)
+    return settings
   }
 
-  private func readMitigations(into arm: inout Arm) throws {
+  private func readMitigations(into settings: inout TrainingSettings) throws {
     let requested = try fields[ArmSetting.mitigationName].map(RequestedMitigation.list) ?? []
-    let recommended = recommendedMitigation(for: arm)
-    arm.mitigations = requested.flatMap { $0.settings.map { [$0] } ?? recommended }
-    if recommended.allSatisfy(arm.mitigations.contains) { arm.recommendation = recommended.map(\.type) }
-    for index in arm.mitigations.indices where arm.mitigations[index].type.effects.contains(.cropsToRegion) {
-      arm.mitigations[index].centerBox = experiment.source.region.centerBox
+    let recommended = recommendedMitigation(for: settings)
+    settings.mitigations = requested.flatMap { $0.settings.map { [$0] } ?? recommended }
+    if recommended.allSatisfy(settings.mitigations.contains) { settings.recommendation = recommended.map(\.type) }
+    for index in settings.mitigations.indices where settings.mitigations[index].type.effects.contains(.cropsToRegion) {
+      settings.mitigations[index].centerBox = experiment.source.region.centerBox
     }
     // Target layers that equal the default are stored as if they were not set, so that spelling out the default in the
     // study file does not invalidate existing results.
-    for index in arm.mitigations.indices where arm.mitigations[index].targetLayers == model.network?.attributionLayers {
-      arm.mitigations[index].targetLayers = []
+    for index in settings.mitigations.indices
+    where settings.mitigations[index].targetLayers == model.network.attributionLayers {
+      settings.mitigations[index].targetLayers = []
     }
   }
 
   /// Returns the mitigations that `mitigation: recommended` resolves to.
-  private func recommendedMitigation(for arm: Arm) -> [MitigationSettings] {
+  private func recommendedMitigation(for settings: TrainingSettings) -> [MitigationSettings] {
     let source = experiment.source
     guard source.region.centerBox == nil else { return [MitigationSettings(.secondPass)] }
     return MitigationSettings.recommended(
-      masksMarkObjects: !source.format.masksMarkIrrelevantRegion, isPretrained: arm.isPretrained,
-      isBackboneFrozen: arm.trainsPretrainedHead)
+      masksMarkObjects: !source.format.masksMarkIrrelevantRegion, isPretrained: settings.isPretrained,
+      isBackboneFrozen: settings.trainsPretrainedHead)
   }
 
   /// Throws if the settings conflict with each other, the network or the dataset.
-  private func validate(_ arm: Arm) throws {
+  private func validate(_ settings: TrainingSettings) throws {
     let network = model.network
-    if let error = arm.validationError(in: experiment, network: network) { throw fields.mapping.error(error) }
-    try arm.classWeights.check(
-      fields["class_weights"] ?? fields.mapping, classCount: network?.classCount,
-      batchSize: arm.isLinearProbe ? nil : arm.batchSize)
-    if let network, let error = arm.mitigations.map({ arm.noEffectError(of: $0, in: network) }).firstError {
+    if let error = settings.validationError(in: experiment, network: network) { throw fields.mapping.error(error) }
+    try settings.classWeights.check(
+      fields["class_weights"] ?? fields.mapping, classCount: network.classCount,
+      batchSize: settings.isLinearProbe ? nil : settings.batchSize)
+    if let error = settings.mitigations.map({ settings.noEffectError(of: $0, in: network) }).firstError {
       throw fields.mapping.error(error)
     }
   }
 
   /// Throws if the arm is invalid at the lower bound of an integer range, for example if the lowest `epochs` does not
   /// exceed a mitigation's `delay_epochs`.
-  private func validate(_ arm: Arm, atLowerBoundsOf ranges: [SearchDimension]) throws {
+  private func validate(_ settings: TrainingSettings, atLowerBoundsOf ranges: [SearchDimension]) throws {
     for range in ranges {
       guard case .integer(let low, _) = range.distribution else { continue }
-      var lowest = arm
+      var lowest = settings
       NumericSetting(named: range.name)?.apply(&lowest, Double(low))
       try validate(lowest)
     }

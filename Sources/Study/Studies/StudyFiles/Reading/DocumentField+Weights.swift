@@ -11,21 +11,18 @@ extension DocumentField {
   }
 
   /// Returns the weights file that the field names; `nil` for `none`, which means random initialization.
-  /// - Parameters:
-  ///   - network: the network of `model`; `nil` if it is not known yet.
-  ///   - directory: the base of relative paths; `nil` to read no files.
+  /// - Parameter directory: the base of relative paths.
   /// - Precondition: the field's value is not `auto`.
-  func weights(for model: ModelKind, network: Network?, directory: URL?, output: String? = nil) throws -> WeightsFile? {
+  func weights(for model: ModelKind, network: Network, directory: URL, output: String? = nil) throws -> WeightsFile? {
     let name = try weightsSpecifier()
     if name == "none" {
-      guard let constant = network?.parameterDeclarations.first(where: { $0.role == .constant }) else { return nil }
+      guard let constant = network.parameterDeclarations.first(where: { $0.role == .constant }) else { return nil }
       throw error(
         """
         \(model.name) has constants in its ONNX file, such as \(constant.name), which cannot be reinitialized; \
         instead of `none`, name the ONNX file of a model with random weights
         """)
     }
-    guard let directory, let network else { return WeightsFile(path: name) }
     let url = try weightsURL(name, relativeTo: directory)
     if let architecture = model.architecture { try checkWeights(at: url, belongTo: architecture) }
     do {

@@ -116,8 +116,8 @@ extension Experiment {
   }
 
   /// Reads and checks the arms.
-  mutating func addArms(_ fields: DocumentFields, context: StudyFile.Context?, usage: inout FieldUsage) throws {
-    let armFields = try readArms(fields, directory: context?.directory, usage: &usage)
+  mutating func addArms(_ fields: DocumentFields, context: StudyFile.Context, usage: inout FieldUsage) throws {
+    let armFields = try readArms(fields, directory: context.directory, usage: &usage)
     try checkForDuplicateGridPoints(readFrom: armFields)
     for (arm, fields) in zip(arms, armFields.map(\.fields)) {
       if let error = pruningError(for: arm) { throw try fields.required("pruner").error(error) }
@@ -140,7 +140,7 @@ extension Experiment {
   }
 
   /// Reads the arms into `self.arms`, and returns the fields of each arm in the same order.
-  private mutating func readArms(_ fields: DocumentFields, directory: URL?, usage: inout FieldUsage) throws
+  private mutating func readArms(_ fields: DocumentFields, directory: URL, usage: inout FieldUsage) throws
     -> [ArmFields]
   {
     var models = ArmModel.Cache(directory: directory)
@@ -151,7 +151,7 @@ extension Experiment {
       usage.record(point.fields, using: usedNames)
       if let earlier = armsByName.updateValue(arm, forKey: arm.name.lowercased()) {
         // Grid points that differ only in settings without an effect are merged into one arm.
-        if earlier.sweep == arm.sweep { continue }
+        if earlier.search.gridPoint == arm.search.gridPoint { continue }
         let name = DocumentField.quoted(arm.name)
         throw point.fields.mapping.error("two arms get the name \(name); remove one, or name them in `arms`")
       }
@@ -167,12 +167,11 @@ extension Experiment {
 
   /// Reads the settings and the dataset of an experiment, and leaves `arms` empty.
   init(
-    withoutArms field: DocumentField, inheriting study: DocumentFields, seed: UInt64, context: StudyFile.Context?
+    withoutArms field: DocumentField, inheriting study: DocumentFields, seed: UInt64, context: StudyFile.Context
   ) throws {
     let ownFields = try Self.ownFields(of: field)
     self = .defaults
     name = try ownFields.required("name").name()
-    try Self.check(ownFields)
     let fields = ownFields.inheriting(study)
     try fields.read(Self.settings, into: &self)
     try readImages(own: ownFields, all: fields, seed: seed, context: context)
@@ -185,22 +184,23 @@ extension Experiment {
   }
 
   private mutating func readImages(
-    own ownFields: DocumentFields, all fields: DocumentFields, seed: UInt64, context: StudyFile.Context?
+    own ownFields: DocumentFields, all fields: DocumentFields, seed: UInt64, context: StudyFile.Context
   ) throws {
     if let data = ownFields["data"] {
-      let scenarioFields = Self.sourceFields.names.filter { $0 != "data" } + ["images"]
-      if let other = scenarioFields.compactMap({ ownFields[$0] }).first {
-        throw other.error("cannot be combined with `data`; remove one of them")
-      }
       let dataset = try CustomDataset(data, of: name, seed: seed, context: context)
       source = .custom(dataset)
       images = dataset.counts
     } else {
-      guard let field = fields["images"] else { throw fields.missingSettingError("images") }
-      source = try ImageSource(scenarioIn: ownFields)
-      // `images` is parsed again, since only the counts of a scenario must be multiples of the number of classes.
-      images = try ImageCounts(field, divisor: source.imageCountDivisor)
+      (source, images) = try Self.scenario(own: ownFields, all: fields)
     }
+  }
+
+  /// Reads the source and the numbers of images of an experiment without `data`.
+  static func scenario(own: DocumentFields, all fields: DocumentFields) throws -> (ImageSource, ImageCounts) {
+    guard let field = fields["images"] else { throw fields.missingSettingError("images") }
+    let source = try ImageSource(scenarioIn: own)
+    // `images` is parsed again, since only the counts of a scenario must be multiples of the number of classes.
+    return (source, try ImageCounts(field, divisor: source.imageCountDivisor))
   }
 
   /// Rounds the number of trials up, so that each configuration of a cross-validation is trained on all folds.

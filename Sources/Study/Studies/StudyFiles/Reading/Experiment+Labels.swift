@@ -9,17 +9,16 @@ extension Experiment {
   /// that use masks.
   static let minMaskCount = 5
 
-  /// Reads an item of `experiments`: one experiment or, once the images are known, one for each of its `labels`.
-  /// - Parameter context: provides the image and weight files; `nil` to parse the study file without reading them.
+  /// Reads an item of `experiments`: one experiment, or one for each of its `labels`.
   static func all(
-    in field: DocumentField, inheriting study: DocumentFields, seed: UInt64, context: StudyFile.Context?,
+    in field: DocumentField, inheriting study: DocumentFields, seed: UInt64, context: StudyFile.Context,
     usage: inout FieldUsage
   ) throws -> [Experiment] {
     var whole = try Experiment(withoutArms: field, inheriting: study, seed: seed, context: context)
     let own = try ownFields(of: field)
     let fields = own.inheriting(study)
     let labels = try own["data"]?.fields(known: DatasetSettingsParser.fields.names)["labels"]
-    guard let labels, let context, let dataset = whole.source.customDataset else {
+    guard let labels, let dataset = whole.source.customDataset else {
       try whole.addArms(fields, context: context, usage: &usage)
       return [whole]
     }

@@ -1,9 +1,9 @@
 import Documents
 import Search
 
-/// The arm for one combination of the items of all `{choice: [...]}` fields, and the distributions that apply to it.
+/// The settings for one combination of items of all `{choice: [...]}` fields, and the distributions that apply to it.
 private struct Alternative {
-  let arm: Arm
+  let settings: TrainingSettings
   let sampledValues: [SampledValue]
 
   /// The chosen item of each choice, by the path of its setting.
@@ -26,19 +26,18 @@ extension Experiment {
     // `epochs` give the same alternative.
     for (fields, values) in try SweepExpander<SampledValue>.expand(arm: armFields.fields) {
       let reader = ArmReader(fields: fields, model: try models.load(fields, in: self), experiment: self)
-      let arm = try reader.arm(named: armFields.name, ranges: values.filter { $0.choice == nil }.map(\.dimension))
-      let names = reader.usedSettings(of: arm).map(\.name)
+      let settings = try reader.settings(ranges: values.filter { $0.choice == nil }.map(\.dimension))
+      let names = ArmSetting.all.filter(settings.uses).map(\.name)
       // A pruner has no effect on an alternative without epochs. `pruner` is still stored for that alternative, since
       // all alternatives of an arm must have the same pruner, but it is not counted as used.
-      let prunerHasNoEffect = arm.pruner != .none && !names.contains("epochs")
+      let prunerHasNoEffect = settings.pruner != .none && !names.contains("epochs")
       usedNames.formUnion(names.filter { $0 != "pruner" || !prunerHasNoEffect })
-      let alternative = Alternative(arm: arm, sampledValues: values.filter { names.contains($0.settingName) })
+      let alternative = Alternative(settings: settings, sampledValues: values.filter { names.contains($0.settingName) })
       if seen.insert(alternative.choices).inserted { alternatives.append(alternative) }
     }
-    // An arm is stored as its first alternative, which exists even without choices.
-    var arm = alternatives[0].arm
-    arm.otherAlternatives = alternatives.dropFirst().map(\.arm)
-    arm.searchSpace = SearchSpace(of: alternatives)
+    var arm = Arm(name: armFields.name, alternatives: alternatives.map(\.settings))
+    arm.search.space = SearchSpace(of: alternatives)
+    arm.search.sampler = try armFields.fields["sampler"]?.choice(SamplerKind.self) ?? arm.search.sampler
     if !arm.samplesTunedHyperparameters {
       usedNames.remove(ArmSetting.startFrom.name)
     } else if let field = armFields.fields[ArmSetting.startFrom.name] {
@@ -46,10 +45,8 @@ extension Experiment {
       try arm.readStartFrom(field, roundCount: (trialsPerArm + foldCount - 1) / foldCount)
     }
     let effective = armFields.keepingGridValues(of: usedNames)
-    arm.updateAlternatives {
-      $0.name = effective.name
-      $0.sweep = effective.gridPoint
-    }
+    arm.name = effective.name
+    arm.search.gridPoint = effective.gridPoint
     return (arm, usedNames)
   }
 }

@@ -20,12 +20,6 @@ enum ModelField {
   /// A list of layers in the syntax of `Network.sequential`.
   case layers([String])
 
-  /// The image sides in pixels at which a list of layers is tried, as long as the real image size is unknown.
-  private static let candidateSides = [28, 56, 112, PixelSize.allowedSides.upperBound]
-
-  /// The image side in pixels that the error message uses if the layers are valid for none of `candidateSides`.
-  private static let typicalSide = 224
-
   /// The maximum number of characters in the definition of a layer, far more than any valid definition needs.
   private static let maxLayerLength = 99
 
@@ -72,22 +66,19 @@ enum ModelField {
   }
 
   /// Returns the model, and the weights that its file contains.
-  /// - Parameter directory: the base of relative paths; `nil` to read no files.
-  func model(for format: ImageFormat, directory: URL?) throws -> (kind: ModelKind, weights: WeightsFile?) {
+  /// - Parameter directory: the base of relative paths.
+  func model(for format: ImageFormat, directory: URL) throws -> (kind: ModelKind, weights: WeightsFile?) {
     switch self {
     case .builtIn(let name): return (.named(name), nil)
     case .pretrained(let model):
       if let architecture = model.builtInArchitecture { return (.named(architecture.name), nil) }
-      guard let directory else { return (.unreadTransformer(model.name), nil) }
       let (name, configuration) = try model.transformer(relativeTo: directory)
       return (.transformer(name: name, configuration), nil)
     case .layers(let layers): return (.described(Network.Description(try Self.network(of: layers, for: format))), nil)
     case .onnxFile(let path, let output):
-      guard let directory else { return (.file(path), WeightsFile(path: path)) }
       let url = URL(fileURLWithPath: path, relativeTo: directory).standardizedFileURL
       return try Self.model(at: url, output: output, for: format)
     case .heatsweepFile(let path):
-      guard let directory else { return (.file(path), WeightsFile(path: path)) }
       let url = URL(fileURLWithPath: path, relativeTo: directory).standardizedFileURL
       let data = try Safetensors.contents(of: url)
       var weights = try WeightsFile(path: url.path, contents: data)
@@ -97,16 +88,8 @@ enum ModelField {
   }
 
   private static func network(of layers: [String], for format: ImageFormat) throws -> Network {
-    func build(height: Int, width: Int) throws -> Network {
-      try Network.sequential("layers", inputShape: [height, width, format.channels], layers: layers)
-    }
-
-    guard format.isResolved else {
-      // While the image size is unknown, the layers are accepted if they are valid for any of `candidateSides`.
-      let firstValid = candidateSides.lazy.compactMap { try? build(height: $0, width: $0) }.first
-      return try firstValid ?? build(height: typicalSide, width: typicalSide)
-    }
-    let result = try build(height: format.height, width: format.width)
+    let result = try Network.sequential(
+      "layers", inputShape: [format.height, format.width, format.channels], layers: layers)
     // `ModelKind` drops the units of grades without images.
     guard [format.classes.count, format.scale?.count].contains(result.classCount) else {
       throw NetworkError(

@@ -6,6 +6,15 @@ extension PlannedComparison {
   /// any statistical power.
   private static let maxCount = InputLimit.comparisons.value
 
+  private static let fieldNames = ["experiment", "metrics", "reference", "arms"]
+
+  /// Throws if the list has an unknown field or metric.
+  static func check(_ list: DocumentField) throws {
+    for item in try list.items(expected: "comparisons") {
+      _ = try item.fields(known: fieldNames)["metrics"]?.items(expected: "metrics").map(Metric.init)
+    }
+  }
+
   static func parseList(_ field: DocumentField, in experiments: [Experiment]) throws -> [PlannedComparison] {
     var all: [PlannedComparison] = []
     for item in try field.items(expected: "comparisons") {
@@ -23,7 +32,7 @@ extension PlannedComparison {
 
   /// Reads an item of the list `comparisons`, and returns one comparison with the reference per listed arm and metric.
   private static func comparisons(_ item: DocumentField, in experiments: [Experiment]) throws -> [PlannedComparison] {
-    let fields = try item.fields(known: ["experiment", "metrics", "reference", "arms"])
+    let fields = try item.fields(known: fieldNames)
     let experiment = try fields["experiment"]?.choice(
       among: experiments.map(\.baseName).uniqued(), expected: "an experiment of the study")
     let candidates = experiments.filter { experiment == nil || $0.baseName == experiment }
@@ -43,7 +52,7 @@ extension PlannedComparison {
     }
     let metrics = try fields.required("metrics").items(expected: "metrics").map { field in
       let metric = try Metric(field)
-      let lacksMasks = metric.quantity.needsMask && !compared.contains(where: \.source.mayHaveMasks)
+      let lacksMasks = metric.quantity.needsMask && !compared.contains(where: \.source.hasMasks)
       if lacksMasks, let error = compared.first?.source.missingMasksError(for: metric.name) { throw field.error(error) }
       if metric.quantity.requirement == .orderedClasses,
         !compared.contains(where: { metric.isDefined(for: $0.source) })

@@ -53,30 +53,24 @@ extension Study {
 
   static let topLevelNames = fields.names + Experiment.fieldNames + Experiment.sourceFields.names
 
-  /// - Parameter context: provides the image and weight files; `nil` to parse the study file without reading them.
-  init(_ field: DocumentField, context: StudyFile.Context?) throws {
-    let fields = try field.fields(known: Self.topLevelNames)
-    for name in Experiment.sourceFields.names {
-      guard let field = fields[name] else { continue }
-      throw field.error("this is a field of experiments: `experiments: [{name: NAME, \(name): ...}]`")
-    }
-    self.init(name: try fields.required("name").name(), seed: try fields["seed"]?.seed() ?? 1, experiments: [])
-    try Experiment.check(fields)
+  /// Builds the study of a file, and reads the images and weights that it names.
+  init(_ file: StudyFile, context: StudyFile.Context) throws {
+    let fields = try file.root.fields(known: Self.topLevelNames)
+    self.init(name: file.outline.name, seed: file.outline.seed, experiments: [])
     try readOptions(fields)
     try readExperiments(fields.required("experiments"), inheriting: fields, context: context)
     comparisons = try fields["comparisons"].map { try PlannedComparison.parseList($0, in: experiments) } ?? []
     let publishedItems = try fields["published"]?.items(expected: "published comparisons") ?? []
     published = try publishedItems.map { try PublishedComparison($0, in: experiments) }
     if let field = fields["external"] { try readExternalTestSets(field, context: context) }
-    if let field = fields["subset"] { try applySubset(field) }
+    if let field = fields["subset"] { try applySubset(field, of: file) }
   }
 
-  private mutating func readExternalTestSets(_ field: DocumentField, context: StudyFile.Context?) throws {
-    let items = field.node.list == nil ? [field] : try field.items(expected: "folders of images")
-    for item in items {
-      var dataset = try ExternalDataset(item, directory: context?.directory)
-      dataset.skipsDamagedFiles = context?.skipsDamagedFiles == true
-      let begun = context?.storedStudy?.external.dropFirst(external.count).first
+  private mutating func readExternalTestSets(_ field: DocumentField, context: StudyFile.Context) throws {
+    for item in try field.externalTestSets() {
+      var dataset = try ExternalDataset(item, directory: context.directory)
+      dataset.skipsDamagedFiles = context.skipsDamagedFiles
+      let begun = context.storedStudy?.external.dropFirst(external.count).first
       if let begun, begun.headerPatients == nil, dataset.headerPatients == .joined { dataset.headerPatients = nil }
       // External results are stored under the location of the images, so a test set that is listed twice would
       // overwrite its own results.
@@ -87,7 +81,7 @@ extension Study {
     }
   }
 
-  private mutating func readOptions(_ fields: DocumentFields) throws {
+  mutating func readOptions(_ fields: DocumentFields) throws {
     // `native` means the widest SIMD instruction set of each worker's CPU.
     let setName = try fields["instruction_set"]?.choice(among: ["native"] + InstructionSet.allCases.map(\.rawValue))
     instructionSet = setName.flatMap(InstructionSet.init(rawValue:))
@@ -102,7 +96,7 @@ extension Study {
   }
 
   private mutating func readExperiments(
-    _ list: DocumentField, inheriting fields: DocumentFields, context: StudyFile.Context?
+    _ list: DocumentField, inheriting fields: DocumentFields, context: StudyFile.Context
   ) throws {
     var usage = FieldUsage()
     for item in try list.items(expected: "experiments") {
@@ -121,5 +115,12 @@ extension Study {
       }
     }
     try usage.requireAllUsed()
+  }
+}
+
+extension DocumentField {
+  /// Returns the items of the field `external`.
+  func externalTestSets() throws -> [DocumentField] {
+    node.list == nil ? [self] : try items(expected: "folders of images")
   }
 }

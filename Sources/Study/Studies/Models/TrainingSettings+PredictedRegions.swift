@@ -1,6 +1,6 @@
 import Networks
 
-extension Arm {
+extension TrainingSettings {
   /// Returns whether the arm's pretrained network can predict the relevant region of an image. For masks, the
   /// network must support a segmentation head.
   package func canPredictRegions(with network: Network, from region: RegionSource) -> Bool {
@@ -14,9 +14,9 @@ extension Arm {
 
 extension Experiment {
   /// Returns whether an arm's mitigations take their regions from the network's attention.
-  package func learnsRegionsFromAttention(_ arm: Arm) -> Bool {
-    let usesRegions = arm.mitigations.contains { $0.type.predictsRegions || $0.takesPredictedRegions }
-    guard usesRegions, !source.mayHaveMasks, let network = try? arm.backbone(for: source.format) else { return false }
-    return arm.canPredictRegions(with: network, from: source.region)
+  package func learnsRegionsFromAttention(_ settings: TrainingSettings) -> Bool {
+    let usesRegions = settings.mitigations.contains { $0.type.predictsRegions || $0.takesPredictedRegions }
+    guard usesRegions, !source.hasMasks, let network = try? settings.backbone(for: source.format) else { return false }
+    return settings.canPredictRegions(with: network, from: source.region)
   }
 }

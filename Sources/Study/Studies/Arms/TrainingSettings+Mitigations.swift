@@ -1,7 +1,7 @@
 import Images
 import Mitigations
 
-extension Arm {
+extension TrainingSettings {
   /// Returns whether any of the arm's mitigations has the given `MitigationEffect`.
   package func hasMitigation(that effect: MitigationEffect) -> Bool {
     mitigations.contains { $0.type.effects.contains(effect) }
@@ -33,24 +33,20 @@ extension Arm {
     (mitigations.first { $0.type.fields.contains(.weight) } ?? mitigations.first)?.weight
   }
 
-  /// Returns whether all of the arm's `alternatives` use the dataset's group labels in training.
-  package func alwaysUsesGroups(of format: ImageFormat) -> Bool {
-    alternatives.allSatisfy { $0.mitigations.usesGroups(of: format) }
-  }
-
   /// Whether a mitigation retrains the last layer on counterexamples (bias-conflicting samples).
   package var retrainsLastLayer: Bool { mitigations.contains { $0.requirement == .counterexamples } }
+}
 
+extension Arm {
   /// Whether each of the arm's `alternatives` has the recommended mitigation, or has `recommendedForFrozenNetworks` as
   /// its only mitigation. An arm with group logit adjustment never counts as recommended, since the group may be a
   /// genuine feature of the class.
   package var isAlwaysRecommended: Bool {
     // A setting that is searched, such as `mitigation2.weight`, has only the top of its range in `alternatives`.
-    let searched = dimensions(within: "mitigation").map { SettingPath($0.name).withoutIndex }
+    let searched = search.dimensions(within: "mitigation").map { SettingPath($0.name).withoutIndex }
     guard searched.allSatisfy({ $0 == "mitigation" }) else { return false }
-    return alternatives.allSatisfy { arm in
-      let hasRecommended = !arm.recommendation.isEmpty || arm.mitigations.map(\.type) == [.recommendedForFrozenNetworks]
-      return hasRecommended && !arm.offsetsLogits
+    return alternatives.allSatisfy {
+      (!$0.recommendation.isEmpty || $0.mitigations.map(\.type) == [.recommendedForFrozenNetworks]) && !$0.offsetsLogits
     }
   }
 }
@@ -64,8 +60,8 @@ extension MitigationSettings {
   var isEnsemble: Bool { type.effects.contains(.averagesParts) }
 }
 
-extension [Arm] {
-  /// The distinct mitigations that `mitigation: recommended` resolves to in these arms, as phrases such as
+extension [TrainingSettings] {
+  /// The distinct mitigations that `mitigation: recommended` resolves to in these settings, as phrases such as
   /// `second_pass with cam_variance`.
   package var recommendations: [String] {
     filter { !$0.recommendation.isEmpty }.map { $0.recommendation.map(\.name).joined(separator: " with ") }.uniqued()

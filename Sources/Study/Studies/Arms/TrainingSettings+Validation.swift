@@ -6,15 +6,14 @@ import Mitigations
 import Networks
 
 /// The validation of an arm's settings. Each check returns an error message, or `nil` if the arm passes the check.
-extension Arm {
+extension TrainingSettings {
   /// Returns the error message of the first check that the arm fails; `nil` if the arm is valid.
-  /// - Parameter network: the arm's network; `nil` if the files that define the network have not been read.
-  func validationError(in experiment: Experiment, network: Network?) -> String? {
+  func validationError(in experiment: Experiment, network: Network) -> String? {
     let source = experiment.source
-    if let error = duplicateRecommendationError(on: source) { return error }
+    if let error = duplicateRecommendationError { return error }
     if refit, let error = refitError(on: source) { return error }
     if let error = batchSizeError(in: experiment) { return error }
-    if let network, let error = networkError(in: network, for: source.format) { return error }
+    if let error = networkError(in: network, for: source.format) { return error }
     if let error = conflictingSettingsError { return error }
     return mitigations.map { missingDataError(of: $0, in: experiment) }.firstError
   }
@@ -59,8 +58,7 @@ extension Arm {
 
   /// Checks that the arm can use `refit`, which retrains the head on the training and validation images together.
   func refitError(on source: ImageSource) -> String? {
-    let areImagesRead = source.format.isResolved
-    if areImagesRead, source.foldCount == nil { return "`refit` needs `split: {folds: N}`" }
+    if source.foldCount == nil { return "`refit` needs `split: {folds: N}`" }
     // `refit` is limited to linear probes. Retraining by gradient descent would invalidate the calibration of the
     // probabilities, and no held-out images would be left to calibrate them again.
     guard isLinearProbe else {
@@ -71,10 +69,10 @@ extension Arm {
     return retraining.map { "`refit` cannot be combined with `\($0.type.name)`; set `refit: false` for all arms" }
   }
 
-  /// Rejects `mitigation: [recommended, X]` if `recommended` resolves to X, which is known once the images are read.
-  private func duplicateRecommendationError(on source: ImageSource) -> String? {
+  /// Rejects `mitigation: [recommended, X]` if `recommended` resolves to X.
+  private var duplicateRecommendationError: String? {
     let repeated = recommendation.first { kind in mitigations.count { $0.type == kind } > 1 }
-    guard source.format.isResolved, let repeated else { return nil }
+    guard let repeated else { return nil }
     let verb = recommendation.count > 1 ? "includes" : "means"
     return "mitigation: `recommended` \(verb) `\(repeated.name)`, which is also listed; remove one"
   }
@@ -109,9 +107,9 @@ extension Arm {
       return source.missingMasksError(for: name).map { "\($0). \(alternative)" }
     case .counterexamples:
       if source.customDataset?.settings.counterexampleFolder != nil { return nil }
-      if source.format.hasGroupColumn || !source.format.isResolved { return nil }
+      if source.format.hasGroupColumn { return nil }
       return "`\(name)` needs counterexample images or groups: set `counterexamples` or `group` in `data`"
-    case .groups: return source.format.isResolved ? groupColumnError(for: name, on: source) : nil
+    case .groups: return groupColumnError(for: name, on: source)
     case nil: return nil
     }
   }

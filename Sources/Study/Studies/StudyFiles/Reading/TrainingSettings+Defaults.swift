@@ -4,15 +4,14 @@ import Networks
 ///
 /// A default may depend on the network, its weights and trainable layers, the dataset and the optimizer. A default
 /// never depends on which fields the study file spells out, on the mitigation, or on another arm.
-extension Arm {
+extension TrainingSettings {
   /// Returns L-BFGS for a linear head on a frozen, pretrained network, and otherwise AdamW.
-  /// - Parameter backbone: the arm's network; `nil` if it is unknown, in which case its head is assumed to be linear.
-  func defaultOptimizer(on backbone: Network?) -> OptimizerKind {
-    trainsPretrainedHead && backbone?.hasLinearHead != false ? .lbfgs : .adamw
+  func defaultOptimizer(on backbone: Network) -> OptimizerKind {
+    trainsPretrainedHead && backbone.hasLinearHead ? .lbfgs : .adamw
   }
 
   /// Sets the defaults that follow from the network, the weights, the trainable layers and the optimizer.
-  mutating func applyDefaults(on backbone: Network?, in experiment: Experiment) {
+  mutating func applyDefaults(on backbone: Network, in experiment: Experiment) {
     classWeights = trainsPretrainedHead ? .balanced : .equal
     if isLinearProbe {
       refit = experiment.source.foldCount != nil
@@ -22,7 +21,7 @@ extension Arm {
     }
   }
 
-  private mutating func applyGradientDescentDefaults(on backbone: Network?, imageCount: Int) {
+  private mutating func applyGradientDescentDefaults(on backbone: Network, imageCount: Int) {
     /// Returns the number of epochs in which a model sees about `total` images.
     func epochCount(forImages total: Int, in range: ClosedRange<Int>) -> Int {
       min(max(total / max(imageCount, 1), range.lowerBound), range.upperBound)
@@ -55,9 +54,9 @@ extension Arm {
 
   /// Sets the default learning rates for fine-tuning. The rates for transformers and for networks with batch
   /// normalization were chosen as `cluster/evidence.md` says; all other networks get a rate between those two.
-  private mutating func applyFineTuningRates(on backbone: Network?) {
-    guard let backbone, backbone.isTransformer else {
-      learningRate = backbone?.layers.contains { $0.operation is BatchNormalization } == true ? 1e-3 : 3e-4
+  private mutating func applyFineTuningRates(on backbone: Network) {
+    guard backbone.isTransformer else {
+      learningRate = backbone.layers.contains { $0.operation is BatchNormalization } ? 1e-3 : 3e-4
       return
     }
     learningRate = 1e-5

@@ -8,7 +8,7 @@ package enum PrunerKind: String, Codable, Sendable, CaseIterable {
   case asha
 }
 
-extension Arm {
+extension TrainingSettings {
   /// Whether a part of the model is trained after the last epoch. Validation scores after an epoch then do not reflect
   /// the final model.
   private var trainsAfterLastEpoch: Bool { retrainsLastLayer || mitigations.contains(where: \.isEnsemble) }
