@@ -31,9 +31,9 @@ import Testing
   }
 
   /// A property without a setting would not be a part of the identity, so that an edited study would keep old results.
-  @Test func `each property is a setting, except the recommendation`() throws {
+  @Test func `each property is a setting, or follows from settings`() throws {
     let properties = Mirror(reflecting: try Self.trials("")[0].settings).children.compactMap(\.label)
-    let settings = Set(properties).subtracting(["recommendation"])
+    let settings = Set(properties).subtracting(["recommendation", "sharedLabels"])
     #expect(Set(ArmSetting.all.compactMap { $0.property as PartialKeyPath<TrainingSettings>? }).count == settings.count)
   }
 

@@ -6,7 +6,7 @@ extension TrainingSettings {
   /// Returns whether training should stop, given the results of the epochs so far.
   package func isComplete(after results: [EpochResult]) -> Bool {
     guard results.count < epochs else { return true }
-    guard let patience, let best = bestEpoch(of: results, by: { $0.score.value < $1.score.value }) else { return false }
+    guard let patience, let best = bestEpoch(of: results, by: { $0.rank.score < $1.rank.score }) else { return false }
     // Warmup epochs do not count against `patience`, since little progress is expected while the learning rate is low.
     return results.count - max(best + 1, warmupEpochs) >= patience
   }
@@ -29,7 +29,6 @@ extension TrainingSettings {
 extension EpochResult {
   /// Whether the other epoch is preferred: it has the higher score or, with an equal score, the lower loss.
   package func isWorse(than other: EpochResult) -> Bool {
-    guard score.value == other.score.value else { return score.value < other.score.value }
-    return validationLoss > other.validationLoss
+    (rank.score, other.rank.loss) < (other.rank.score, rank.loss)
   }
 }

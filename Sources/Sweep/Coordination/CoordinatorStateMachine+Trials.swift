@@ -126,8 +126,13 @@ extension CoordinatorStateMachine {
     }
     return order[finishedPrefixLength...].firstIndex {
       trials[$0].state == .pending && kinds.contains(trials[$0].requiredDevice ?? device)
-        && !(trials[$0].isWaitingForOtherDomain && workers.isExpected(where: trials[$0].isNew))
+        && !(trials[$0].isWaitingForOtherDomain && workers.isExpected(where: trials[$0].isNew)) && !waitsForPeer($0)
     }
+  }
+
+  private func waitsForPeer(_ number: Int) -> Bool {
+    let peers = configuration.peers(number).compactMap(trials.find)
+    return !peers.contains { $0.state == .done } && peers.contains { $0.number < number && !$0.state.isFinal }
   }
 
   /// Lets the trials that are compared with this one be trained on the same kind of device.

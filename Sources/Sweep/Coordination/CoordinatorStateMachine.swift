@@ -105,6 +105,9 @@ package struct CoordinatorStateMachine: Sendable {
     /// Returns the maximum size of a file in bytes. Larger files are not received.
     package var maxFileSize: @Sendable (_ trialNumber: Int, _ kind: FileOffer.Kind) -> Int = { _, _ in .max }
 
+    /// Returns the trials that share their work with one. Only the first of them is assigned until one is done.
+    package var peers: @Sendable (_ trialNumber: Int) -> [Int] = { _ in [] }
+
     /// Returns the number of epochs that a trial can report. Reports of further ones are dropped.
     package var maxEpochCount: @Sendable (_ trialNumber: Int) -> Int = { _ in .max }
 

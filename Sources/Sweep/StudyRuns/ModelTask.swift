@@ -49,8 +49,3 @@ package struct ModelTask: Codable {
     return Output(edits: results, examples: try examples.encoded(format: test.format))
   }
 }
-
-extension Trial {
-  /// The name by which workers request the file of the trained model.
-  var modelRequestKey: String { "model \(id)" }
-}

@@ -53,17 +53,7 @@ package struct StudyTrialRunner: TrialRunner {
     let trial = task.record.trial
     try trial.pinInstructionSet()
     let trainer = try loadTrainer(for: trial, in: session).0
-    var file = session.directory.deletingLastPathComponent().appending(path: trial.id)
-      .appending(path: TrialResult.weightsFileName)
-    if var remote = try session.remoteData(trial.modelRequestKey) {
-      // The file leaves this host with the task.
-      remote.cache = nil
-      file = session.stagingDirectory.appending(path: TrialResult.weightsFileName)
-      try DurableFile.write(try remote.contents(), to: file.path)
-    }
-    if let digest = task.record.result?.modelDigest, try blake2b(Data(mappingFileAt: file.path)) != digest {
-      throw HeatsweepError("the model's file is damaged")
-    }
+    let file = try StoredModel(task.record).file(in: session)
     let model = try trial.model(contentsOf: file, remoteData: session.remoteData)
     let test = try imageCache.images(for: trial, remoteData: session.remoteData).test
     let output = try device(for: trial).infer { try task.run(on: model, test: test) { trainer } }
@@ -86,6 +76,15 @@ package struct StudyTrialRunner: TrialRunner {
     var (trainer, imageLoadingTime) = try loadTrainer(for: trial, in: session)
     trainer.stagingDirectory = session.stagingDirectory
     trainer.pretrainingImages = try weightsCache.trainingImages(for: trial, remoteData: session.remoteData)
+    trainer.dataset = try imageCache.dataset(ofLabelsIn: trial, remoteData: session.remoteData)
+    if trial.sharedNetworkIdentity != nil, let peer = try session.ask(.sharedModel) as StoredModel? {
+      do {
+        trainer.sharedModel = try peer.file(in: session)
+        session.log("taking the network of \(peer.trialID)")
+      } catch let error where error is HeatsweepError || error is FileError {
+        session.log("the network of \(peer.trialID) is trained again: \(error)")
+      }
+    }
     let usedDevice = device(for: trial)
     trainer.usesMixedPrecision = trial.allowsMixedPrecision && usedDevice.hasBFloat16
     var result = try usedDevice.run(trainer.run)

@@ -21,11 +21,18 @@ final class StudyWorkload: Workload {
     var numbersByPairKey: [String: [Int]] = [:]
     var trialsWithFeatures: Set<Int> = []
 
+    /// The `Trial.sharedNetworkIdentity` of the trials that have one, by number.
+    var networks: [Int: String] = [:]
+    var numbersByNetwork: [String: [Int]] = [:]
+
     mutating func append(_ trials: [Trial]) {
       for trial in trials {
-        let key = "\(trial.experiment.name) \(trial.replicate)"
+        let key = "\(trial.experiment.seedName) \(trial.replicate)"
         pairKeys.append(key)
         numbersByPairKey[key, default: []].append(trial.number)
+        guard let network = trial.sharedNetworkIdentity else { continue }
+        networks[trial.number] = network
+        numbersByNetwork[network, default: []].append(trial.number)
       }
       trialsWithFeatures.formUnion(trials.featureKeys.keys)
     }
@@ -71,7 +78,7 @@ final class StudyWorkload: Workload {
 
   /// Returns the file of a trained model, for a `ModelTask`.
   private func model(named name: String) -> (bytes: Data, path: String?)? {
-    let id = search.withLock { $0.records.first { $0.trial.modelRequestKey == name }?.trial.id }
+    let id = search.withLock { $0.records.first { StoredModel($0).requestKey == name }?.trial.id }
     guard let folder = id.map({ OutputEntry.modelDirectory(ofTrial: $0, in: run.directory) }) else { return nil }
     let path = folder.appending(path: TrialResult.weightsFileName).path
     return (try? Data(mappingFileAt: path)).map { ($0, path) }
@@ -109,7 +116,8 @@ final class StudyWorkload: Workload {
     }
     let trial = trial(ended.number)
     guard !trial.isTested else { return nil }
-    changedSearches.withLock { _ = $0.insert(trial.armID) }
+    let arms = [trial.armID] + peers(ofTrial: ended.number).map { self.trial($0).armID }
+    changedSearches.withLock { $0.formUnion(arms) }
     return isLastOfSearch ? try addFinalTrials(of: [trial.armID]) : nil
   }
 
@@ -119,6 +127,8 @@ final class StudyWorkload: Workload {
       let records = search.withLock { $0.records(of: arm) }
       let earlier = earlierTrials.withLock { $0 }
       for trial in run.study.trialsWithUnneededWeights(among: records) where !earlier.contains(trial.number) {
+        // Other labels may still need the network.
+        guard !peerRecords(of: trial.number).contains(where: { $0.state == .pending }) else { continue }
         // Most of these files are gone already, and one that cannot be removed only takes space.
         let directory = OutputEntry.modelDirectory(ofTrial: trial.id, in: run.directory)
         unlink(directory.appending(path: TrialResult.weightsFileName).path)
@@ -130,7 +140,7 @@ final class StudyWorkload: Workload {
   private func record(of trial: Trial, _ stored: StoredTrial) -> TrialRecord {
     var stored = stored
     // Results take long to decode, and to keep in memory.
-    if !hasSearch { stored.result = nil }
+    if !hasSearch, trial.settings.sharedLabels == nil { stored.result = nil }
     return TrialRecord(trial, stored, in: run.study)
   }
 
@@ -142,11 +152,25 @@ final class StudyWorkload: Workload {
   }
 
   func answer(to query: String, ofTrial number: Int) throws -> QueryAnswer? {
+    if !isTask(number), SearchQuery(query, trialID: trial(number).id) == .sharedModel {
+      let models = peerRecords(of: number).filter { $0.trial.number != number && $0.state == .done }.map(
+        StoredModel.init)
+      return QueryAnswer(try JSONEncoder().encode(models.first { $0.exists(in: run.directory) }))
+    }
     guard !isTask(number), let answer = try search.withLock({ try $0.answer(to: query, ofTrial: number) }) else {
       return nil
     }
     let states = try answer.changedStates.mapValues(JSONEncoder.stable.encode)
     return QueryAnswer(answer.json, changes: states.map { .decided(searchState: $0.value, trial: $0.key) })
+  }
+
+  func peers(ofTrial number: Int) -> [Int] {
+    placement.withLock { placement in placement.networks[number].flatMap { placement.numbersByNetwork[$0] } ?? [] }
+  }
+
+  private func peerRecords(of number: Int) -> [TrialRecord] {
+    let numbers = peers(ofTrial: number)
+    return search.withLock { search in numbers.map { search.records[$0] } }
   }
 
   /// Returns the trials of all arms that have the experiment and the replicate of a trial.

@@ -31,6 +31,9 @@ package struct BatchMasks {
   /// An image with a transformed mask for each position in the batch; `nil` without augmentation.
   private let augmented: ImageDataset?
 
+  /// The masks of each image, if these belong to different labels; `nil` for an image without one.
+  private var parts: [BatchMasks?] = []
+
   private var prepared: [Request: Value] = [:]
 
   init(masks: MitigationMasks, indices: [Int], augmented: ImageDataset?, hasMask: [Bool]?) {
@@ -43,9 +46,22 @@ package struct BatchMasks {
     }
   }
 
+  /// Joins the masks of single images, for losses that need only their `penalties`.
+  /// - Parameter masks: those of any of the labels.
+  package init(joining parts: [BatchMasks?], like masks: MitigationMasks) {
+    self.masks = masks
+    self.parts = parts
+    indices = []
+    augmented = nil
+    hasMask = parts.map { $0 != nil }
+  }
+
   /// Returns the penalty of each cell of a map: batch x rows x columns.
   package func penalties(_ geometry: MapGeometry) -> Tensor {
-    tensor(for: .penalties(geometry))
+    guard !parts.isEmpty else { return tensor(for: .penalties(geometry)) }
+    let empty = [Float](repeating: 0, count: geometry.cellCount)
+    let cells = parts.flatMap { $0?.value(for: .penalties(geometry)).buffer.array ?? empty }
+    return Tensor([parts.count, geometry.rows.cellCount, geometry.columns.cellCount], cells)
   }
 
   /// Returns the fractions of each cell of a map that show the background and each of the `MaskRegions`: batch x rows x
@@ -61,9 +77,13 @@ package struct BatchMasks {
   }
 
   private func tensor(for request: Request) -> Tensor {
-    masks.requests.all.withLock { _ = $0.insert(request) }
-    let value = prepared[request] ?? compute(request)
+    let value = value(for: request)
     return Tensor(value.shape, value.buffer)
+  }
+
+  private func value(for request: Request) -> Value {
+    masks.requests.all.withLock { _ = $0.insert(request) }
+    return prepared[request] ?? compute(request)
   }
 
   private func compute(_ request: Request) -> Value {

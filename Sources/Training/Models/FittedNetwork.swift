@@ -9,7 +9,7 @@ import Synchronization
 package struct FittedNetwork: Sendable {
   package let network: Network
 
-  /// The index of the last layer up to which no weight was trained; `Network.imagesIndex` if all were.
+  /// The index of the last layer up to which other models have the same weights; `Network.imagesIndex` for none.
   package let lastFrozenLayer: Int
 
   // These indices are copied from `network`, which takes long to find them.

@@ -19,27 +19,34 @@ struct BranchTrainer {
 
   var validator: Validator
 
+  /// The labels that this network is trained for, if there are several. The epochs are those of the trial's own.
+  private let labels: SharedLabels?
+
   /// Prepares the network, and loads its latest checkpoint.
   /// - Parameter trial: one of `Trial.branches`.
   init(
     _ trial: Trial, images: TrialImages, pretrained weights: PretrainedWeights?, features: StoredFeatures,
-    recorder: TrainingRecorder, validator: Validator
+    recorder: TrainingRecorder, validator: Validator, labels: SharedLabels? = nil
   ) throws {
     self.trial = trial
     self.features = features
     self.recorder = recorder
     self.validator = validator
     network = trial.networkForTraining
-    preparation = try ModelPreparation(trial, images: images, pretrained: weights, features: features)
+    self.labels = labels
+    // Each label has prepared its own mitigations.
+    var prepared = trial
+    if labels != nil { prepared.settings.mitigations = [] }
+    preparation = try ModelPreparation(prepared, images: images, pretrained: weights, features: features)
     state = try recorder.restoredState(pretrained: preparation.weights)
     probe = LinearProbe(
       settings: trial.settings, network: network, penalties: try preparation.probePenalties(with: state.parameters))
   }
 
   /// The branch with the weights that the training has kept.
-  var branch: Branch { preparation.branch(with: keptParameters) }
+  var branch: Branch { preparation.branch(with: keptParameters, isShared: trial.settings.sharedLabels != nil) }
 
-  private var keptParameters: Parameters { state.bestParameters ?? state.evaluatedParameters }
+  var keptParameters: Parameters { state.bestParameters ?? state.evaluatedParameters }
   private var images: TrialImages { preparation.trialImages }
   private var delegate: any TrainerDelegate { features.progress.delegate }
   private var evaluator: Evaluator {
@@ -69,12 +76,25 @@ struct BranchTrainer {
     }
   }
 
+  /// Takes the outputs of the trial's label in place of a training, and reports their epochs.
+  /// - Throws: `Pruning`, and the errors of the delegate.
+  mutating func adopt(_ shared: SharedNetwork, label index: Int) throws {
+    keep(shared.parameters.ofLabel(index, in: network))
+    state.precision = shared.history.precision
+    for var result in shared.history.epochs.map({ $0[index] }) {
+      // Whether the score has a worst case differs between labels, but the swap test never follows their epochs.
+      result.score = ValidationScore(SelectionMetric(of: trial.experiment), value: result.score.value)
+      state.epochs.append(result)
+      try reportEpochs()
+    }
+  }
+
   private mutating func fitLinearProbe(to training: ModelInput, validation: ModelInput) throws {
     recorder.report(epochs: 0, "solving for the head")
     state.parameters = try probe.fit(state.parameters, to: training)
     let result = try evaluator.validate(state.parameters, training)
     // Stored results have their validation metrics in their learning curve, which here is a single point.
-    state.epochs = [try validate(on: validation, trainingLoss: result.loss, trainingAccuracy: result.accuracy)]
+    try validate(on: validation, training: (result.loss, result.accuracy))
     try recorder.didFinishEpoch(state)
   }
 
@@ -87,11 +107,8 @@ struct BranchTrainer {
       recorder.report(
         epochs: Double(epoch + 1), "\(trial.settings.title(ofEpoch: epoch)), evaluating on validation images")
       do {
-        var result = try validate(
-          on: validation, trainingLoss: progress.lossSum / imageCount,
-          trainingAccuracy: Double(progress.correctCount) / imageCount)
-        result.gradientNorms = progress.gradientNorms
-        state.epochs.append(result)
+        let training = (progress.lossSum / imageCount, Double(progress.correctCount) / imageCount)
+        try validate(on: validation, training: training, after: progress)
       } catch let cancelled as CancellationError {
         // With all batches completed, the resumed run starts with the validation.
         if progress.completedBatches > savedBatchCount { try recorder.save(state, during: progress) }
@@ -105,22 +122,25 @@ struct BranchTrainer {
     }
   }
 
-  private func validate(on input: ModelInput, trainingLoss: Double, trainingAccuracy: Double) throws -> EpochResult {
-    try features.progress.timer.measure(.evaluation) {
-      let parameters = state.evaluatedParameters
-      let result = try evaluator.validate(parameters, input)
-      // Large finite weights may still overflow in the forward pass.
-      guard result.loss.isFinite else {
-        throw Divergence(
-          reason: "the loss on the validation images is not finite after epoch \(state.epochs.count + 1)")
+  /// Adds the result of an epoch to the state.
+  private mutating func validate(
+    on input: ModelInput, training: (loss: Double, accuracy: Double), after progress: EpochProgress? = nil
+  ) throws {
+    let parameters = state.evaluatedParameters
+    do {
+      let results = try features.progress.timer.measure(.evaluation) {
+        let logits = try evaluator.logits(parameters, input).rows(ofLength: network.classCount)
+        return try labels?.results(of: parameters, logits: logits, sums: progress?.labels ?? [])
+          ?? [validator.result(of: preparation.branch(with: parameters), logits: logits, training: training)]
+      }.map { result in
+        var result = result
+        result.gradientNorms = progress?.gradientNorms
+        return result
       }
-      let heldOut = LabeledLogits(
-        logits: result.logits.rows(ofLength: network.classCount), classes: images.validation.classIndices,
-        offsets: trial.settings.mitigations.calibrationOffsets(of: images.validation))
-      return try validator.result(
-        of: [preparation.branch(with: parameters)], heldOut,
-        by: heldOut.rule ?? DecisionRule(classCount: network.classCount), validationLoss: result.loss,
-        training: (trainingLoss, trainingAccuracy))
+      if labels != nil { state.labelEpochs.append(results) }
+      state.epochs.append(results[trial.sharedLabelIndex ?? 0])
+    } catch let divergence as Divergence {
+      throw Divergence(reason: "\(divergence.reason) after epoch \(state.epochs.count + 1)")
     }
   }
 
@@ -155,7 +175,8 @@ struct BranchTrainer {
   private func loop(of trial: Trial, on images: TrialImages, input: ModelInput, usesMixedPrecision: Bool = false)
     -> TrainingLoop
   {
-    let loader = DataLoader(trial: trial, network: network, images: images, input: input)
+    let loader = DataLoader(
+      trial: trial, network: network, images: images, input: input, targets: labels.map(LabelTargets.init))
     return TrainingLoop(
       trial: trial, network: network, loader: loader, usesMixedPrecision: usesMixedPrecision, delegate: delegate)
   }

@@ -27,6 +27,7 @@ package struct Checkpoint {
     let optimizerSteps: Int
     let random: RandomGenerator
     let epochs: [EpochResult]
+    let labelEpochs: [[EpochResult]]?
     let currentEpoch: EpochProgress?
     let groupLogWeights: [Float]?
     let precision: TrainingPrecision?
@@ -59,8 +60,8 @@ package struct Checkpoint {
 
   /// Returns the size in bytes that the checkpoints of a trial cannot exceed.
   package static func maxSize(for trial: Trial) -> Int {
-    let branch = trial.branches[0]
-    let metadataSize = branch.settings.epochs * 2000 + branch.experiment.source.format.subgroupCount * 20
+    let branch = trial.withAllOutputs.branches[0]
+    let metadataSize = trial.maxHistorySize + branch.experiment.source.format.subgroupCount * 20
     return branch.maxFileSize(copies: copies(for: branch.settings)) + metadataSize
   }
 
@@ -85,7 +86,8 @@ package struct Checkpoint {
     let metadata = Metadata(
       trialID: trial.id, trialIdentity: trial.identity, trainingVersion: TrainingVersion.current,
       optimizerSteps: state.optimizer.state.steps, random: state.random,
-      epochs: state.epochs, currentEpoch: state.currentEpoch, groupLogWeights: state.groupLogWeights?.array,
+      epochs: state.epochs, labelEpochs: state.labelEpochs.isEmpty ? nil : state.labelEpochs,
+      currentEpoch: state.currentEpoch, groupLogWeights: state.groupLogWeights?.array,
       precision: state.precision, trainingSeconds: state.trainingSeconds, evaluationSeconds: state.evaluationSeconds)
     let text = String(decoding: try JSONEncoder.stable.encode(metadata), as: UTF8.self)
     // Frozen weights are not stored, since they equal the initial ones.
@@ -111,6 +113,11 @@ package struct Checkpoint {
       throw error("it belongs to another trial, \(metadata.trialID)")
     }
     if let reason = (0...trial.settings.epochs).error(for: metadata.epochs.count, of: "epochs") { throw error(reason) }
+    let labelEpochs = metadata.labelEpochs ?? []
+    guard labelEpochs.areResultsOfLabels(in: trial),
+      trial.sharedLabelIndex == nil || labelEpochs.count == metadata.epochs.count,
+      metadata.currentEpoch?.labels?.areSums(ofLabelsIn: trial) != false
+    else { throw error("expected results for each label") }
     // A model that two versions have trained would be comparable with no other.
     guard metadata.trainingVersion == TrainingVersion.current else {
       throw error("it has training version \(metadata.trainingVersion), and this program \(TrainingVersion.current)")
@@ -158,6 +165,7 @@ package struct Checkpoint {
     }
     state.random = metadata.random
     state.epochs = metadata.epochs
+    state.labelEpochs = labelEpochs
     state.currentEpoch = metadata.currentEpoch
     state.precision = metadata.precision
     state.trainingSeconds = metadata.trainingSeconds

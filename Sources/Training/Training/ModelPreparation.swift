@@ -89,7 +89,12 @@ struct ModelPreparation {
   }
 
   /// Returns the branch with trained weights.
-  func branch(with parameters: Parameters) -> Branch {
+  /// - Parameter isShared: whether the models of other labels have the same layers, whose outputs are then stored.
+  func branch(with parameters: Parameters, isShared: Bool = false) -> Branch {
+    if isShared {
+      let network = trial.network
+      return Branch(network: FittedNetwork(network, parameters, lastFrozenLayer: network.headInputIndex))
+    }
     // If all layers are trained, the features of `trial.network` save running them again for heatmaps.
     let network = trial.settings.trainableLayers == .all ? trial.network : trial.networkForTraining
     let lastFrozenLayer =

@@ -53,7 +53,7 @@ struct OODDetectorFitting {
     for split in [DatasetSplit.training, .validation] {
       let standsForNewImages = split == .validation || (trial.settings.trainableLayers == .head && hasAllSlices)
       // Otherwise, the features of all training images would be computed and stored for the sake of a few.
-      let isStored = split == .validation || trial.featurePlan != .recomputed
+      let isStored = split == .validation || trial.featurePlan != .recomputed || trial.settings.sharedLabels != nil
       let input = isStored ? features.batches(split, of: sets) : BatchedImages(sets[split])
       let firstPatient = split == .training ? 0 : sets.training.count
       let chosen = chosenImages(of: sets[split], maxCount: maxCount)

@@ -13,11 +13,14 @@ extension Trial {
   private var omitsFrozenLayers: Bool { settings.isPretrained && settings.trainableLayers != .all }
 
   /// Returns the contents of the file. The weights of the first branch have their names in the network.
-  func safetensors(of model: TrainedModel, pretrained: PretrainedWeights?) throws -> Safetensors {
+  func safetensors(of model: TrainedModel, pretrained: PretrainedWeights?, shared: SharedNetwork? = nil) throws
+    -> Safetensors
+  {
     var file = try TensorTable.file(of: model, omitting: omitsFrozenLayers ? pretrained : nil)
     file.metadata.merge(["trial": id, "model": network.name]) { $1 }
     file.metadata.merge(model.trainingImages.metadata) { $1 }
     file.metadata.merge((network.inputNormalization ?? .inception).metadata) { $1 }
+    try shared?.add(to: &file, beside: network)
     return file
   }
 
@@ -27,10 +30,14 @@ extension Trial {
   package func model(
     contentsOf url: URL, remoteData: (_ name: String) throws -> RemoteData? = { _ in nil }
   ) throws -> TrainedModel {
+    try model(contentsOf: url, pretrained: { try WeightsCache.shared.weights(for: self, remoteData: remoteData) })
+  }
+
+  func model(contentsOf url: URL, pretrained weights: () throws -> PretrainedWeights?) throws -> TrainedModel {
     // The weights stay in main memory, so that the model can run on any device.
     let file = try onCPU { try Safetensors(contentsOf: url) }
     var model = try onCPU {
-      let pretrained = omitsFrozenLayers ? try WeightsCache.shared.weights(for: self, remoteData: remoteData) : nil
+      let pretrained = omitsFrozenLayers ? try weights() : nil
       return try TensorTable.model(TrainedModel.self, in: file, name: url.path, pretrained: pretrained)
     }
     guard hasOwnLayers(model), model.fits(experiment.source.format) else {
@@ -76,9 +83,14 @@ extension Trial {
     // Pretrained layers under a trained network are stored once more.
     let patientValues = PatientFormat.maxViewCount * network.headInputShape.count * (network.classCount + 1)
     let bytesPerImage = 4 * ImageHashes.maxBytesPerHash
-    let hashesSize = bytesPerImage * experiment.images.total + inheritedSize
-    return 2 * commonSize + 5 * layersSize + 8 * branches.count * patientValues + hashesSize + 1_000_000
+    let labelImageCount = settings.sharedLabels == nil ? 0 : experiment.source.labelSet?.group?.imageCount ?? 0
+    let hashesSize = bytesPerImage * max(experiment.images.total, min(labelImageCount, 1 << 32)) + inheritedSize
+    let labelsSize = settings.sharedLabels == nil ? 0 : withAllOutputs.maxFileSize(copies: 1) + maxHistorySize
+    return 2 * commonSize + 5 * layersSize + 8 * branches.count * patientValues + hashesSize + labelsSize + 1_000_000
   }
+
+  /// The maximum size of the results of all epochs, in bytes.
+  var maxHistorySize: Int { 2000 * settings.epochs * (1 + (settings.sharedLabels?.count ?? 0)) }
 
   /// Returns the maximum size in bytes of a file with some tensors for each parameter of the network.
   func maxFileSize(copies: Int) -> Int {

@@ -82,6 +82,7 @@ struct TrainingLoop {
       progress.completedBatches += 1
       progress.lossSum += value.loss * Double(result.classes.count)
       progress.correctCount += value.correctCount
+      if let (batch, logits) = result.labels { progress.labels = batch.add(logits, to: progress.labels) }
     }
     results = []
     return values.last?.loss ?? 0

@@ -11,8 +11,11 @@ final class TrainingRecorder {
   private let branch: Trial
   private let reporter: ProgressReporter
 
-  /// `nil` for further branches of an ensemble. They are heads, which take seconds, and report only their progress.
+  /// `nil` for a label's part of a shared network, and for further branches of an ensemble.
   private let checkpoints: Checkpoints?
+
+  /// Further branches are heads, which take seconds, and report only their progress.
+  private let isFirstBranch: Bool
 
   /// The fractions of the trial at which this training begins and ends.
   private let fractions: ClosedRange<Double>
@@ -23,13 +26,14 @@ final class TrainingRecorder {
   /// The state after the latest epoch, as long as it is neither saved nor trained further.
   private var unsaved: TrainingState?
 
-  init(branch index: Int, of trial: Trial, checkpoints: Checkpoints, minInterval: Duration, reporter: ProgressReporter)
+  init(branch index: Int, of trial: Trial, checkpoints: Checkpoints?, minInterval: Duration, reporter: ProgressReporter)
   {
     let fractionPerBranch = ProgressReporter.trainedFraction / Double(trial.branches.count)
     branch = trial.branches[index]
     fractions = Double(index) * fractionPerBranch...Double(index + 1) * fractionPerBranch
     nextCheckpoint = .now + minInterval
     self.checkpoints = index == 0 ? checkpoints : nil
+    isFirstBranch = index == 0
     self.minInterval = minInterval
     self.reporter = reporter
   }
@@ -89,7 +93,7 @@ final class TrainingRecorder {
 
   /// Reports the epochs so far, except the last one of the training, which gets the results of the completed model.
   func report(_ epochs: [EpochResult]) {
-    guard checkpoints != nil else { return }
+    guard isFirstBranch else { return }
     reporter.delegate.didFinish(branch.settings.isComplete(after: epochs) ? epochs.dropLast() : epochs)
   }
 }

@@ -24,6 +24,9 @@ package struct TrainingState {
 
   package var epochs: [EpochResult] = []
 
+  /// For each epoch of a shared network, the result of each label; otherwise empty.
+  var labelEpochs: [[EpochResult]] = []
+
   /// The progress within the current epoch; `nil` between epochs.
   package var currentEpoch: EpochProgress?
 
@@ -69,6 +72,9 @@ package struct EpochProgress: Codable, Sendable, Equatable {
   package var completedBatches = 0
   package var lossSum = 0.0
   package var correctCount = 0
+
+  /// The sums of each label of a shared network; otherwise `nil`.
+  var labels: [LabelSums]?
 
   /// The norms of the gradients for the first batch, before its update; `nil` without a heatmap term.
   package var gradientNorms: GradientNorms?

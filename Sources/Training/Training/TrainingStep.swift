@@ -52,6 +52,9 @@ struct TrainingStep {
 
     fileprivate let classCount: Int
 
+    /// The labels and the constant logits of a shared network; otherwise `nil`.
+    let labels: (batch: LabelBatch, logits: Tensor)?
+
     /// The mean loss before the update, and the number of correct predictions. Waits for the device.
     func read() -> (loss: Double, correctCount: Int) {
       let predictions = logitIndices.values.map { $0 % classCount }
@@ -78,7 +81,7 @@ struct TrainingStep {
     state.average?.add(state.parameters, step: step + 1)
     return Result(
       loss: loss.detached, logitIndices: pass.outputs.logits.indicesOfRowMaxima, classes: classes,
-      classCount: network.classCount)
+      classCount: network.classCount, labels: batch.labels.map { ($0, pass.outputs.logits.detached) })
   }
 
   private func namedGradients(of loss: Tensor, _ parameters: Parameters) -> [(name: String, gradient: Tensor)] {
@@ -115,7 +118,7 @@ struct TrainingStep {
   {
     let step = state.optimizer.state.steps
     let loss: any ClassificationLoss =
-      reweightedLoss(on: batch, in: state)
+      batch.labels ?? reweightedLoss(on: batch, in: state)
       ?? settings.classificationLoss.loss(
         classWeights: classWeights, labelSmoothing: settings.labelSmoothing, offsets: batch.logitOffsets)
     let objective = Objective(classification: loss, terms: batch.mitigations.compactMap(\.applied.lossTerm))
@@ -127,8 +130,9 @@ struct TrainingStep {
       training: mode)
     let model = TrainingBatch.Model(network, parameters, trainedParameterNames: trainableNames, mode: mode)
     let batches = batch.mitigations.filter { $0.applied.lossTerm != nil }.map { applied, masks in
+      let explained = batch.labels?.guided(outputs) ?? (outputs: outputs, classes: batch.classes)
       var trainingBatch = TrainingBatch(
-        outputs, classes: batch.classes, hasMask: masks.hasMask, model: model, seed: mode.seed,
+        explained.outputs, classes: explained.classes, hasMask: masks.hasMask, model: model, seed: mode.seed,
         outside: masks.penalties)
       trainingBatch.regionFractions = masks.regionFractions
       // Images and copies share a pass. Apart, batch normalization would remove what all copies have in common.

@@ -36,7 +36,7 @@ final class ProgressReporter {
 
   init(delegate: any TrainerDelegate, trial: Trial) {
     self.delegate = delegate
-    sharesFeatures = trial.settings.isPretrained
+    sharesFeatures = trial.settings.isPretrained || trial.settings.sharedLabels != nil
     sharesTestImages = trial.fold == nil
   }
 

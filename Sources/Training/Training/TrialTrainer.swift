@@ -1,3 +1,4 @@
+import Datasets
 import Documents
 import Evaluation
 import Files
@@ -31,6 +32,12 @@ package struct TrialTrainer {
   /// Whether the steps of this attempt use mixed precision, which needs a device of PyTorch.
   package var usesMixedPrecision = false
 
+  /// The file of another label's model that has this trial's network; `nil` to train the network.
+  package var sharedModel: URL?
+
+  /// The dataset of the trial, which is needed to train a network for several labels.
+  package var dataset: PreparedDataset?
+
   /// The shortest time between checkpoints.
   package var checkpointInterval: Duration
 
@@ -49,42 +56,42 @@ package struct TrialTrainer {
     let reporter = ProgressReporter(delegate: delegate, trial: trial)
     let timer = reporter.timer
     let features = StoredFeatures(of: images.sets, cache: featureCache, progress: reporter)
-    let shared = SharedEvaluation(of: trial, sets: images.sets, pretrained: weights, stored: features)
-    let measuresRobustness = trial.experiment.comparesModelsByRobustness
-    // A demo plants its shortcut.
-    let checksRegions = measuresRobustness && trial.experiment.source.customDataset != nil
-    let donors = RegionDonors(
-      features.batches(.training, of: images.sets), selection: checksRegions ? .init(for: images.training) : .typical)
-    var validator = Validator(
-      trial: trial, images: images, features: features, shared: shared,
-      donors: donors, measuresRobustness: measuresRobustness)
+    var validator = Validator(of: trial, images: images, pretrained: weights, features: features)
     var trainers = try trial.branches.indices.map { try makeTrainer(ofBranch: $0, features, validator) }
     var result = TrialResult()
+    // The trainer of a shared network, whose epochs count until the label has adopted them.
+    var sharing: BranchTrainer?
     do {
       if trial.experiment.evaluation.validatesSwaps == true, trial.runsSwapTest {
         let validation = features.batches(.validation, of: images.sets)
-        validator.swapTest = try swapTest(on: validation, donors: donors.training, trainers[0].preparation)
+        validator.swapTest = try swapTest(on: validation, donors: validator.donors.training, trainers[0].preparation)
       }
-      for index in trainers.indices {
+      var shared: SharedNetwork?
+      if let label = trial.sharedLabelIndex {
+        let network = try timer.measure(.training) { try sharedNetwork(trainedBy: &sharing, features, validator) }
+        try trainers[0].adopt(network, label: label)
+        shared = network
+      }
+      for index in trainers.indices where shared == nil {
         // The test takes too long to follow every epoch, unless a pruner compares the epochs of several trials.
         if trial.settings.firstPrunableEpoch != nil { trainers[index].validator.swapTest = validator.swapTest }
         try timer.measure(.training) { try trainers[index].train(usesMixedPrecision: usesMixedPrecision) }
       }
-      result = try timer.measure(.evaluation) { try evaluate(trainers, features, validator) }
+      result = try timer.measure(.evaluation) { try evaluate(trainers, features, validator, shared) }
     } catch let divergence as Divergence {
       // The results of a device that has failed are not finite either.
       try DefaultDevice.current?.throwPendingError()
       result.divergence = divergence.reason
-      result.epochs = trainers[0].state.epochs
+      result.epochs = (sharing ?? trainers[0]).state.epochs
     } catch is Pruning {
       result.isPruned = true
-      result.epochs = trainers[0].state.epochs
+      result.epochs = (sharing ?? trainers[0]).state.epochs
     } catch let cancellation as CancellationError {
-      try trainers[0].recorder.saveLatestEpoch()
+      try (sharing ?? trainers[0]).recorder.saveLatestEpoch()
       throw cancellation
     }
     delegate.didFinish(result.epochs)
-    result.precision = trainers.reduce(nil) { $1.state.precision?.joined(with: $0) ?? $0 }
+    result.precision = trainers.reduce(sharing?.state.precision) { $1.state.precision?.joined(with: $0) ?? $0 }
     result.imageDigest = images.digest
     result.trainingSeconds = timer[.training]
     result.evaluationSeconds = timer[.evaluation]
@@ -96,17 +103,47 @@ package struct TrialTrainer {
     -> BranchTrainer
   {
     let recorder = TrainingRecorder(
-      branch: index, of: trial, checkpoints: Checkpoints(directory: directory), minInterval: checkpointInterval,
-      reporter: features.progress)
+      branch: index, of: trial, checkpoints: trial.sharedLabelIndex == nil ? Checkpoints(directory: directory) : nil,
+      minInterval: checkpointInterval, reporter: features.progress)
     var validator = validator
-    if !trial.settings.comparesEpochs, trial.settings.firstPrunableEpoch == nil { validator.measuresRobustness = false }
+    if !trial.settings.validatesEachEpoch { validator.measuresRobustness = false }
     return try BranchTrainer(
       trial.branches[index], images: images, pretrained: weights, features: features, recorder: recorder,
       validator: validator)
   }
 
+  /// Returns the network of all labels: that of `sharedModel`, or else a newly trained one.
+  private func sharedNetwork(trainedBy trainer: inout BranchTrainer?, _ own: StoredFeatures, _ validator: Validator)
+    throws -> SharedNetwork
+  {
+    do {
+      if let sharedModel { return try SharedNetwork(contentsOf: sharedModel, for: trial, pretrained: weights) }
+    } catch let error as WeightsError {
+      delegate.warn("\(error); training it again")
+    }
+    guard let dataset else { preconditionFailure("the trial \(trial.id) needs its dataset") }
+    let labels = try SharedLabels(of: trial, in: dataset, pretrained: weights, like: own)
+    let whole = trial.withAllOutputs
+    let recorder = TrainingRecorder(
+      branch: 0, of: whole, checkpoints: Checkpoints(directory: directory), minInterval: checkpointInterval,
+      reporter: own.progress)
+    var training = try BranchTrainer(
+      whole, images: labels.images, pretrained: weights?.changingClassifier(of: trial.network, toOutputs: nil),
+      features: StoredFeatures(of: labels.images.sets, cache: featureCache, progress: own.progress), recorder: recorder,
+      validator: validator, labels: labels)
+    defer { trainer = training }
+    try training.train(usesMixedPrecision: usesMixedPrecision)
+    let seen = labels.all.flatMap { [$0.images.training, $0.images.validation] }.map(ImageHashes.init(of:))
+    return SharedNetwork(
+      parameters: training.keptParameters,
+      history: SharedNetwork.History(epochs: training.state.labelEpochs, precision: training.state.precision),
+      trainingImages: ImageHashes(unionOf: seen + [pretrainingImages]))
+  }
+
   /// Completes the trained branches to a model, tests it if `Trial.isTested`, and saves it.
-  private func evaluate(_ trainers: [BranchTrainer], _ features: StoredFeatures, _ validator: Validator) throws
+  private func evaluate(
+    _ trainers: [BranchTrainer], _ features: StoredFeatures, _ validator: Validator, _ shared: SharedNetwork?
+  ) throws
     -> TrialResult
   {
     features.progress.reportEvaluation(on: "validation images")
@@ -122,7 +159,7 @@ package struct TrialTrainer {
     if !trial.settings.comparesEpochs { epochs[kept] = completed }
     delegate.didFinish(epochs)
     var model = fit.model
-    model.trainingImages = trainingImages
+    model.trainingImages = shared?.trainingImages ?? trainingImages
     model.oodDetector = try OODDetectorFitting(trial: trial, images: images, features: features).detector(for: model)
     var result = TrialResult()
     if trial.isTested { result = try test(model, features, validator, preparation: trainers[0].preparation) }
@@ -132,7 +169,7 @@ package struct TrialTrainer {
       result.test?.validation = TestResult.Validation(
         rows.map { model.rule(all.logits[$0]) }, classes: rows.map { all.classes[$0] })
     }
-    let file = try trial.safetensors(of: model, pretrained: weights).encoded()
+    let file = try trial.safetensors(of: model, pretrained: weights, shared: shared).encoded()
     result.modelDigest = blake2b(file)
     try DurableFile.write(file, to: stagingDirectory.appending(path: TrialResult.weightsFileName).path)
     result.epochs = epochs

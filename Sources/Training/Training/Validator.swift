@@ -1,7 +1,9 @@
 import Evaluation
 import Images
 import Kernels
+import Mitigations
 import Models
+import Networks
 import Statistics
 import Studies
 import TrialResults
@@ -19,6 +21,34 @@ struct Validator {
 
   /// The swap test on the validation images; `nil` if the score leaves it out.
   var swapTest: SwapTest?
+
+  init(of trial: Trial, images: TrialImages, pretrained weights: PretrainedWeights?, features: StoredFeatures) {
+    self.trial = trial
+    self.images = images
+    self.features = features
+    shared = SharedEvaluation(of: trial, sets: images.sets, pretrained: weights, stored: features)
+    measuresRobustness = trial.experiment.comparesModelsByRobustness
+    // A demo plants its shortcut.
+    let checksRegions = measuresRobustness && trial.experiment.source.customDataset != nil
+    donors = RegionDonors(
+      features.batches(.training, of: images.sets), selection: checksRegions ? .init(for: images.training) : .typical)
+  }
+
+  /// Returns the result of a branch after an epoch, from its logits for the validation images.
+  /// - Throws: `Divergence` if the loss is not finite.
+  func result(of branch: Branch, logits: [[Float]], training: (loss: Double, accuracy: Double)) throws -> EpochResult {
+    let network = branch.network.network
+    let loss = Evaluator(network: network, classificationLoss: trial.settings.classificationLoss.loss())
+      .score(Array(logits.joined()), of: images.validation).loss
+    let heldOut = LabeledLogits(
+      logits: logits, classes: images.validation.classIndices,
+      offsets: trial.settings.mitigations.calibrationOffsets(of: images.validation))
+    // Large finite weights may still overflow in the forward pass.
+    guard loss.isFinite else { throw Divergence(reason: "the loss on the validation images is not finite") }
+    return try result(
+      of: [branch], heldOut, by: heldOut.rule ?? DecisionRule(classCount: network.classCount), validationLoss: loss,
+      training: training)
+  }
 
   /// Returns the result of an epoch: its losses, and the accuracies and the score of its model.
   /// - Parameters:
@@ -60,4 +90,9 @@ struct Validator {
     let test = try RobustnessTest(classifier(of: model), on: images.validation, donors: donors, seed: trial.imageSeed)
     return try checkingDevice { try test?.accuracy() }
   }
+}
+
+extension TrainingSettings {
+  /// Whether a decision depends on the whole score after each epoch.
+  var validatesEachEpoch: Bool { comparesEpochs || firstPrunableEpoch != nil }
 }

@@ -29,6 +29,9 @@ import Testing
     var features: [(RandomStudyFile) -> Bool] = texts.map { text in { $0.text.contains(text) } }
     features += ["keep", "ema_decay"].map { field in { $0.hasLargeCheckpoints(with: field) } }
     features += [{ $0.dataset?.sliceCount != nil }, { $0.dataset?.classCount ?? 0 > 4 }, { $0.dataset == nil }]
+    features.append { file in
+      file.text.contains("labels: all") && !file.text.contains(/trainable_layers|mitigation|oversample/)
+    }
     let files = thoroughSeeds.lazy.map { RandomStudyFile(seed: RandomStudyRun.fileSeed(of: $0, attempt: 0)) }
     // A study with hundreds of classes takes longer than the rest of the sample together.
     return features.compactMap { feature in files.firstIndex { feature($0) && $0.dataset?.classCount ?? 0 < 100 } }

@@ -8,7 +8,7 @@ extension Network {
 
   package struct Outputs {
     /// The logits, batch x classes.
-    package let logits: Tensor
+    package var logits: Tensor
 
     /// The input images, batch x height x width x channels, which require a gradient; `nil` unless input gradients were
     /// requested.

@@ -51,7 +51,7 @@ struct StudyPlan {
       \(study.subset == nil ? "" : " for the full study")
       """
     let memoryLine = "Memory on the CPU: \(note ?? "about \(memory.withCPU.formattedBytes) per worker")"
-    var lines = [heading, memoryLine] + study.foldNotes + searchNotes
+    var lines = [heading, memoryLine] + study.foldNotes + study.labelNetworkNotes + searchNotes
     if trials.contains(where: { !$0.settings.rungs.isEmpty }) {
       lines.append("These figures are without pruning, which usually saves more than half of the time.")
     }

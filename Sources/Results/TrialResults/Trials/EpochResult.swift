@@ -2,7 +2,7 @@ import Attribution
 
 /// The loss and accuracy of one training epoch, and of the validation after it.
 package struct EpochResult: Codable, Sendable, Equatable {
-  /// The mean of the whole loss, including the heatmap term.
+  /// The mean of the whole loss, including the heatmap term. That of a label which shares its network is without it.
   package var trainingLoss: Double
 
   /// The accuracy of the predictions made during training, 0...1.
@@ -25,6 +25,23 @@ package struct EpochResult: Codable, Sendable, Equatable {
   package var swapAccuracy: Double?
 
   package var score: ValidationScore
+
+  /// The mean score and validation loss of all labels that share the network, by which its epochs are compared; `nil`
+  /// if it is not shared, or if they are not compared.
+  package var meanOfLabels: Rank?
+
+  package struct Rank: Codable, Sendable, Equatable {
+    let score: Double
+    let loss: Double
+
+    /// - Precondition: there is a result.
+    package init(meanOf results: [EpochResult]) {
+      score = results.map(\.score.value).reduce(0, +) / Double(results.count)
+      loss = results.map(\.validationLoss).reduce(0, +) / Double(results.count)
+    }
+  }
+
+  var rank: Rank { meanOfLabels ?? Rank(meanOf: [self]) }
 
   /// The norms of the gradients for the epoch's first batch; `nil` without a heatmap term.
   package var gradientNorms: GradientNorms?

@@ -11,6 +11,9 @@ package struct TrainingSettings: Codable, Sendable, Equatable {
   /// It does not matter whether the study file says `recommended` or lists the mitigations by name.
   package var recommendation: [MitigationKind] = []
 
+  /// The labels that train one network, with a sigmoid for each; `nil` if the model has a network of its own.
+  package var sharedLabels: [SharedLabel]?
+
   // MARK: Model
 
   package var model = ModelKind.compact

@@ -3,7 +3,7 @@ import Datasets
 import Documents
 import Files
 
-/// The labels of a multi-label experiment, which the field `labels` selects. Each label is trained as a binary
+/// The labels of a multi-label experiment, which the field `labels` selects. Each label is a binary
 /// classification in a separate `Experiment`.
 package struct LabelSet: Codable, Sendable, Equatable {
   /// The name of the experiment in the study file.
@@ -14,6 +14,9 @@ package struct LabelSet: Codable, Sendable, Equatable {
 
   /// The requested labels that get no experiment, because they have too few examples.
   package let omitted: [String]
+
+  /// The group of this experiment's label; `nil` if the study has begun before version 6.0.
+  package internal(set) var group: LabelGroup?
 
   package init(name: String, labels: [String], omitted: [String]) {
     self.name = name
@@ -47,8 +50,7 @@ package struct LabelSet: Codable, Sendable, Equatable {
     }
   }
 
-  /// Returns the name of a label's experiment, such as `chest-Edema`. The experiment's seeds are derived from this
-  /// name.
+  /// Returns the name of a label's experiment, such as `chest-Edema`.
   /// - Parameter all: all labels of the dataset, whether they are requested or not.
   func experimentName(of label: String, among all: [String]) -> String {
     func joined(_ label: String) -> String {

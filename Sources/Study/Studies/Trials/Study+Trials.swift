@@ -6,8 +6,8 @@ extension Study {
   /// Returns the trials that exist from the start, ordered by number. The final trials of a search are created later,
   /// by `finalTrials(repeating:)`.
   ///
-  /// Seeds are derived from the study's seed, the experiment's name and the replicate, so that adding experiments, arms
-  /// or trials does not change the seeds of existing trials.
+  /// Seeds are derived from the study's seed, the experiment's `seedName` and the replicate, so that adding
+  /// experiments, arms or trials does not change the seeds of existing trials.
   package func trials() -> [Trial] {
     var trials: [Trial] = []
     for experiment in experiments {
@@ -88,7 +88,7 @@ extension Study {
 
   /// Returns the seed of the Sobol sequence and of the Bayesian sampler, which is the same for all arms.
   package func searchSeed(of experiment: Experiment) -> UInt64 {
-    RandomGenerator.derive(seed, "experiment", experiment.name, "search")
+    RandomGenerator.derive(seed, "experiment", experiment.seedName, "search")
   }
 
   /// Returns `trials_per_arm` of the full study, so that the trials of a subset have the same IDs and replicates.
@@ -108,7 +108,7 @@ extension Study {
     var trial = trial(number: number, id: id, replicate: index, of: arm, in: experiment)
     trial.isFinal = true
     trial.replicate += fullTrialsPerArm(in: experiment)
-    trial.seed = RandomGenerator.derive(seed, "experiment", experiment.name, "final", "\(index)")
+    trial.seed = RandomGenerator.derive(seed, "experiment", experiment.seedName, "final", "\(index)")
     trial.settings.pruner = .none
     trial.experiment.usedPrecision = experiment.usedPrecision(of: arm)
     return trial
@@ -118,7 +118,7 @@ extension Study {
     let point = point(replicate: replicate, of: arm, in: experiment)
     let given = arm.startingValues(ofRound: replicate / (experiment.source.foldCount ?? 1))
     let (subspace, values) = arm.search.space.sample(at: point, given: given)
-    let trainingSeed = RandomGenerator.derive(seed, "experiment", experiment.name, "training", "\(replicate)")
+    let trainingSeed = RandomGenerator.derive(seed, "experiment", experiment.seedName, "training", "\(replicate)")
     // A worker needs only the trial's own arm, and the numbers of images in its fold.
     var trialExperiment = experiment
     trialExperiment.arms = []
@@ -131,6 +131,7 @@ extension Study {
       experiment: trialExperiment, arm: arm)
     trial.settings = arm.alternatives[subspace].applyingNumbers(of: values)
     trial.instructionSet = instructionSet
+    if arm.alternatives.contains(where: { $0.sharedLabels != nil }) { trial.maxImagesPerSplit = subset?.imagesPerSplit }
     trial.requiredDevice = RequiredDevice(rawValue: device.rawValue)  // `nil` for `auto` and `any`.
     trial.allowsMixedPrecision = allowsMixedPrecision && experiment.usedPrecision != .float32
     if !arm.search.isAdaptive { trial.sampledValues = values }
@@ -152,7 +153,7 @@ extension Study {
       // Seeds depend on the spelling of this label, which therefore must not change.
       let label = dimension.name.replacing("_", with: " ")
       return RandomSampler.position(
-        seed: RandomGenerator.derive(seed, "experiment", experiment.name, label, "\(index)"))
+        seed: RandomGenerator.derive(seed, "experiment", experiment.seedName, label, "\(index)"))
     }
   }
 
@@ -164,7 +165,7 @@ extension Study {
 
 extension Experiment {
   package func imageSeed(inStudyWith seed: UInt64) -> UInt64 {
-    RandomGenerator.derive(seed, "experiment", name, "images")
+    RandomGenerator.derive(seed, "experiment", seedName, "images")
   }
 }
 

@@ -26,6 +26,17 @@ extension Trial {
     return record.digest
   }
 
+  /// A text that is equal for the trials of all labels that train one network; `nil` if no other trial has this one's.
+  package var sharedNetworkIdentity: String? {
+    guard settings.sharedLabels != nil, !hasDeferredValues else { return nil }
+    var common = settings
+    common.classWeights = .equal
+    let record: IdentityRecord = [
+      "experiment": experiment.baseName, "seed": "\(seed)", "fold": fold, "settings": common.identityRecord,
+    ]
+    return record.digest
+  }
+
   /// Whether a Bayesian sampler chooses among several `Arm.alternatives`, such as optimizers, when the trial begins.
   fileprivate var hasDeferredChoice: Bool { hasDeferredValues && search.space.subspaces.count > 1 }
 
@@ -63,6 +74,9 @@ extension TrainingSettings {
       "classification_loss": classificationLoss.rawValue.unless("cross_entropy"),
       "class_weights": classWeights.identityValue, "label_smoothing": labelSmoothing.unless(0),
       "mitigation": mitigations.map(\.identityRecord),
+      "labels": sharedLabels?.map { label -> IdentityRecord in
+        ["name": label.name, "class_weights": label.classWeights.identityValue, "unguided": label.isUnguided]
+      },
       "optimizer": optimizer.rawValue, "weight_decay": weightDecay.unless(0), "learning_rate": learningRate,
       "lr_multipliers": learningRateMultipliers.map { ["layers": $0.layers.rawValue, "factor": $0.factor] }
         as [IdentityRecord],

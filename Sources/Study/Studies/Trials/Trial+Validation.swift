@@ -156,10 +156,15 @@ extension Experiment {
     if settings.mitigations.contains(where: { $0.ignored?.isValid(classCount: classCount) == false }) {
       errors.append("ignore: damaged")
     }
-    if case .values(let weights) = settings.classWeights,
-      weights.count != classCount || !weights.allSatisfy(ClassWeights.allowedRange.contains)
-    {
+    for case .values(let weights) in [settings.classWeights] + (settings.sharedLabels ?? []).map(\.classWeights)
+    where weights.count != classCount || !weights.allSatisfy(ClassWeights.allowedRange.contains) {
       errors.append("class_weights: expected \(classCount) positive numbers")
+    }
+    if let labels = settings.sharedLabels?.map(\.name),
+      labels != source.labelSet?.group?.labels || !labels.contains(source.label ?? "") || labels.count < 2
+        || classCount != 2
+    {
+      errors.append("labels: expected those of the experiment")
     }
     return errors.firstError
   }

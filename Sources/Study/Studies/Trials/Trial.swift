@@ -53,6 +53,9 @@ package struct Trial: Codable, Sendable, Equatable {
   /// Whether the training steps use mixed precision on a device of PyTorch that has bfloat16 in hardware.
   package var allowsMixedPrecision = false
 
+  /// The subset's limit on the images per split, for the other `sharedLabels`; `nil` without either.
+  var maxImagesPerSplit: Int?
+
   /// Creates a trial with the first of an arm's alternatives.
   package init(
     number: Int, id: String, replicate: Int, seed: UInt64, imageSeed: UInt64, experiment: Experiment, arm: Arm

@@ -173,6 +173,7 @@ package final class Coordinator {
     configuration.token = try store.tokenGenerator()
     configuration.maxFileSize = { options.workload.maxFileSize($1, ofTrial: $0) }
     configuration.maxEpochCount = { options.workload.maxEpochCount(ofTrial: $0) }
+    configuration.peers = { options.workload.peers(ofTrial: $0) }
     configuration.deviceMatching = options.deviceMatching
     configuration.timeLimits = options.timeLimits
     if let file = options.usedTimeFile {

@@ -40,6 +40,9 @@ package protocol Workload: Sendable {
   /// Returns the number of epochs that a trial can report.
   func maxEpochCount(ofTrial number: Int) -> Int
 
+  /// Returns the trials that need little time once any of them is done, among them this one; empty for none.
+  func peers(ofTrial number: Int) -> [Int]
+
   /// Returns a positive number that is roughly proportional to the duration of a trial, without its setup.
   func plannedWork(ofTrial number: Int) -> Double
 }
@@ -77,6 +80,10 @@ extension Workload {
 
   package func maxEpochCount(ofTrial number: Int) -> Int {
     .max
+  }
+
+  package func peers(ofTrial number: Int) -> [Int] {
+    []
   }
 
   package func plannedWork(ofTrial number: Int) -> Double {

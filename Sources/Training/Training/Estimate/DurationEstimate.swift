@@ -62,7 +62,8 @@ package struct DurationEstimate {
     let whole = forwardSeconds(of: network, from: .pixels)
     // Heatmaps begin at the features also if all layers are trained.
     let trainsAllLayers = trial.settings.trainableLayers == .all
-    let fromFeatures = forwardSeconds(of: trainsAllLayers ? trial.network : network, from: .features)
+    let isShared = trial.settings.sharedLabels != nil
+    let fromFeatures = forwardSeconds(of: trainsAllLayers || isShared ? trial.network : network, from: .features)
     let start: Start =
       if trial.trainsOnHeadInputs(of: network) {
         .headInput
@@ -76,7 +77,7 @@ package struct DurationEstimate {
       (storedCount + work.pixelPasses, whole),
       (work.trained, trainingSeconds(of: trial, network, from: start)),
       (work.validated, forwardSeconds(of: network, from: start)),
-      (work.classified, trainsAllLayers ? whole : fromFeatures),
+      (work.classified, trainsAllLayers && !isShared ? whole : fromFeatures),
       (work.explained, mapSeconds),
       (work.editedFromFeatures, editSeconds + fromFeatures),
       (work.editedFromPixels, editSeconds + whole),

@@ -59,6 +59,10 @@ package struct TrialWork {
     trained = fitCount * (settings.isLinearProbe ? Self.lbfgsIterations : settings.epochs) * counts.training
     if !settings.isLinearProbe, settings.hasMitigation(that: .pairsImages) { trained *= 2 }
     validated = (settings.isLinearProbe ? 1 : settings.epochs) * counts.validation
+    if trial.followsSharedNetwork {
+      trained = 0
+      validated = 0
+    }
     explained = trial.isTested ? min(counts.validation, Tester.thresholdImagesPerClass * classCount) + counts.test : 0
     let sampleSize = PooledFeatures(of: network).map(OODDetectorFitting.sampleSize) ?? 0
     classified = counts.validation + min(counts.training, sampleSize) + min(counts.validation, sampleSize) + explained
@@ -74,6 +78,7 @@ package struct TrialWork {
 
     let key = Self.featureKey(of: trial, network)
     if settings.trainableLayers != .all { addFeatures(of: trial, key: key) }
+    if settings.sharedLabels != nil, !trial.followsSharedNetwork { stored[[trial.id]] = counts.total }
     if trial.experiment.learnsRegionsFromAttention(settings) {
       stored[key + ["attention", trial.halfOfFolds]] = min(counts.training, LocalizerFit.attendedImageCount)
     }

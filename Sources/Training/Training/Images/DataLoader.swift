@@ -31,6 +31,9 @@ package struct DataLoader {
 
     /// Up to half of the images, followed by their `Mitigation.pairedPixels`; `nil` for none.
     let pairs: Tensor?
+
+    /// What takes the place of `classes` for a shared network; otherwise `nil`.
+    let labels: LabelBatch?
   }
 
   package var prefetcher = Prefetcher.forDefaultDevice
@@ -47,16 +50,28 @@ package struct DataLoader {
   /// The mitigations' offsets to the logits of each training image; empty if there are none.
   private let logitOffsets: [[Float]]
 
+  /// `nil` unless several labels share the network.
+  private let targets: LabelTargets?
+  private let settings: TrainingSettings
+
   /// - Parameter input: the training images of `images`, or their features.
   package init(trial: Trial, network: Network, images: TrialImages, input: ModelInput) {
+    self.init(trial: trial, network: network, images: images, input: input, targets: nil)
+  }
+
+  init(trial: Trial, network: Network, images: TrialImages, input: ModelInput, targets: LabelTargets?) {
     let settings = trial.settings
+    self.settings = settings
+    self.targets = targets
     self.input = input
     seed = trial.seed
     batchSize = settings.batchSize
     imageShape = network.inputShape
     augmentation = settings.augmentation
     reweighting = settings.mitigations.compactMap { $0.implementation.reweighting(of: input.images) }.first
-    mitigations = settings.mitigations.map { AppliedMitigation($0, to: images, network, seed: trial.imageSeed) }
+    mitigations =
+      targets?.mitigations
+      ?? settings.mitigations.map { AppliedMitigation($0, to: images, network, seed: trial.imageSeed) }
     logitOffsets = settings.mitigations.logitOffsets(of: images.training)
   }
 
@@ -85,7 +100,8 @@ package struct DataLoader {
         input: try input.values(loaded.input), classes: trainingImages.classIndices(indices),
         indices: indices,
         logitOffsets: logitOffsets.isEmpty ? [] : indices.flatMap { logitOffsets[$0] }, mitigations: loaded.mitigations,
-        pairs: try loaded.pairs?.tensor())
+        pairs: try loaded.pairs?.tensor(),
+        labels: targets.map { LabelBatch(indices, of: $0, guided: loaded.guided, settings: settings) })
       try body(position, batch)
     }
   }
@@ -97,18 +113,21 @@ package struct DataLoader {
 
   /// - Parameter draw: the number on which the augmentation of an image depends.
   private func load(_ batch: [Int], epoch: Int, draw: Int) throws -> (
-    input: PendingTensor, mitigations: [MaskedMitigation], pairs: PendingTensor?
+    input: PendingTensor, mitigations: [MaskedMitigation], guided: [Int?], pairs: PendingTensor?
   ) {
-    let active = masked(mitigations.filter { epoch >= $0.settings.delayEpochs }, for: batch, draw: draw)
+    let begun = mitigations.indices.filter { epoch >= mitigations[$0].settings.delayEpochs }
+    let (active, guided) =
+      targets.map { masked(begun, ofLabels: $0, for: batch, draw: draw) }
+      ?? (masked(begun.map { mitigations[$0] }, for: batch, draw: draw), [])
     if let features = input.features {
       // There may be several versions of all images, one after the other.
       let first = epoch % input.versionCount * trainingImages.count
-      return (try features.load(batch.map { first + $0 }), active, nil)
+      return (try features.load(batch.map { first + $0 }), active, guided, nil)
     }
     let images = PendingTensor(stacking: batch.count, of: imageShape) {
       pixels(at: $0, of: batch, changedBy: active, epoch: epoch, draw: draw)
     }
-    return (images, active, pairs(in: batch, active, epoch: epoch, draw: draw))
+    return (images, active, guided, pairs(in: batch, active, epoch: epoch, draw: draw))
   }
 
   private func pairs(in batch: [Int], _ active: [MaskedMitigation], epoch: Int, draw: Int) -> PendingTensor? {
@@ -125,14 +144,30 @@ package struct DataLoader {
   }
 
   private func masked(_ mitigations: [AppliedMitigation], for batch: [Int], draw: Int) -> [MaskedMitigation] {
-    mitigations.map { applied in
-      let masks = applied.masks
-      guard augmentation.changesImages else { return (applied, masks.masks(of: batch)) }
-      // With `MaskKind.otherImage`, the masks of other images need the transforms of the images that get them.
-      let augmented = augmentation.applyToMasks(
-        of: masks.maskedImages(masks.sources(of: batch)), seeds: batch.map { augmentationSeed(of: $0, draw: draw) })
-      return (applied, masks.masks(of: batch, augmented: augmented))
+    mitigations.map { ($0, masks(of: $0, for: batch, seeds: batch.map { augmentationSeed(of: $0, draw: draw) })) }
+  }
+
+  /// Returns some mitigations with the masks of one label per image, and these labels.
+  private func masked(_ indices: [Int], ofLabels targets: LabelTargets, for batch: [Int], draw: Int)
+    -> ([MaskedMitigation], [Int?])
+  {
+    guard !indices.isEmpty else { return ([], []) }
+    let guided = batch.map { image in
+      let seed = augmentationSeed(of: image, draw: draw)
+      return targets.guidedLabel(of: image, seed: seed) { masks(of: $0, for: [$1], seeds: [seed]) }
     }
+    let active = indices.map { index in
+      (mitigations[index], BatchMasks(joining: guided.map { $0?.masks[index] }, like: mitigations[index].masks))
+    }
+    return (active, guided.map { $0?.label })
+  }
+
+  private func masks(of applied: AppliedMitigation, for batch: [Int], seeds: [UInt64]) -> BatchMasks {
+    let masks = applied.masks
+    guard augmentation.changesImages else { return masks.masks(of: batch) }
+    // With `MaskKind.otherImage`, the masks of other images need the transforms of the images that get them.
+    let augmented = augmentation.applyToMasks(of: masks.maskedImages(masks.sources(of: batch)), seeds: seeds)
+    return masks.masks(of: batch, augmented: augmented)
   }
 
   /// Returns an image of a batch after its augmentation and the changes of some mitigations.

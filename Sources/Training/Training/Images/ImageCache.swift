@@ -40,6 +40,15 @@ package final class ImageCache: Sendable {
     return images
   }
 
+  /// Returns the dataset that has the images of all labels; `nil` unless they share the trial's network.
+  package func dataset(ofLabelsIn trial: Trial, remoteData: (_ name: String) throws -> RemoteData?) throws
+    -> PreparedDataset?
+  {
+    guard trial.settings.sharedLabels != nil else { return nil }
+    return try trial.experiment.source.customDataset?.load(
+      from: datasets, remoteData: { try remoteData(ImageSets.Source(of: trial).name) }, progress: { _ in })
+  }
+
   private func keep(_ sets: ImageSets, of source: ImageSets.Source) {
     guard source.generatedBytes > 0 else { return }
     generated.withLock { entries in

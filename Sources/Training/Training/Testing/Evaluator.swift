@@ -1,4 +1,5 @@
 import Autodiff
+import Images
 import Kernels
 import Models
 import Networks
@@ -23,10 +24,18 @@ package struct Evaluator {
   package func validate(
     _ parameters: Parameters, _ input: ModelInput
   ) throws -> (loss: Double, accuracy: Double, logits: [Float]) {
-    let images = input.images
-    let batches = ImageBatch.ranges(images.count, size: ImageBatch.size(for: [network], minimum: 20))
+    let logits = try logits(parameters, input)
+    let (loss, accuracy) = score(logits, of: input.images)
+    return (loss, accuracy, logits)
+  }
+
+  private func batches(of images: ImageDataset) -> [Range<Int>] {
+    ImageBatch.ranges(images.count, size: ImageBatch.size(for: [network], minimum: 20))
+  }
+
+  func logits(_ parameters: Parameters, _ input: ModelInput) throws -> [Float] {
     var outputs: [Tensor] = []
-    try Prefetcher.forDefaultDevice.forEach(batches) { batch in
+    try Prefetcher.forDefaultDevice.forEach(batches(of: input.images)) { batch in
       try input.load(Array(batch), channels: network.imageChannels)
     } body: { batch, loaded in
       if batch.lowerBound > 0, isCancelled() { throw CancellationError() }
@@ -34,7 +43,11 @@ package struct Evaluator {
     }
     // A device is read only once, so that it always has the next batch.
     let buffers = outputs.map(\.buffer)
-    let logits = try checkingDevice { Indexing.concatenate(buffers, rowLengths: buffers.map(\.count)).array }
+    return try checkingDevice { Indexing.concatenate(buffers, rowLengths: buffers.map(\.count)).array }
+  }
+
+  func score(_ logits: [Float], of images: ImageDataset) -> (loss: Double, accuracy: Double) {
+    let batches = batches(of: images)
     var lossSum: Double = 0
     var isCorrect: [Bool] = []
     onCPU {
@@ -49,6 +62,6 @@ package struct Evaluator {
     }
     let loss = lossSum / Double(images.count)
     let accuracy = Double(isCorrect.count { $0 }) / Double(images.count)
-    return (loss, accuracy, logits)
+    return (loss, accuracy)
   }
 }

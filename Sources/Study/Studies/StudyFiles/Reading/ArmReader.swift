@@ -30,14 +30,31 @@ struct ArmReader {
       settings.learningRateMultipliers = try LearningRateMultiplier.list(field, defaults: defaultMultipliers)
     }
     try readMitigations(into: &settings)
-    if let field = fields["class_weights"] {
-      let labels = experiment.source.labelSet.map { $0.labels + $0.omitted } ?? []
-      settings.classWeights = try ClassWeights(
-        field, classes: experiment.source.format.classes, ofOtherLabels: labels.flatMap(MultiLabel.classes))
+    let defaultWeights = settings.classWeights
+    settings.classWeights = try classWeights(of: experiment.source.format.classes) ?? defaultWeights
+    if let group = experiment.source.labelSet?.group, group.labels.count > 1, canShareNetwork(settings) {
+      settings.sharedLabels = try group.labels.map { label in
+        SharedLabel(
+          name: label, classWeights: try classWeights(of: MultiLabel.classes(of: label)) ?? defaultWeights,
+          isUnguided: !settings.mitigations.isEmpty && group.unmasked.contains(label))
+      }
     }
     try validate(settings)
     if !settings.isLinearProbe { try validate(settings, atLowerBoundsOf: ranges) }
     return settings
+  }
+
+  private func classWeights(of classes: [String]) throws -> ClassWeights? {
+    let labels = experiment.source.labelSet.map { $0.labels + $0.omitted } ?? []
+    return try fields["class_weights"].map {
+      try ClassWeights($0, classes: classes, ofOtherLabels: labels.flatMap(MultiLabel.classes))
+    }
+  }
+
+  /// Heads on frozen layers share those anyway.
+  private func canShareNetwork(_ settings: TrainingSettings) -> Bool {
+    settings.trainableLayers != .head && settings.mitigationOfOneLabel == nil
+      && experiment.source.customDataset?.settings.balance != .oversample
   }
 
   /// Returns the default values. Only the fields on which defaults may depend are read, so that no other field

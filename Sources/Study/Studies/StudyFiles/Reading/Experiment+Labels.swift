@@ -50,7 +50,13 @@ extension Experiment {
         `group`
         """)
     }
-    return try datasets.map { label, dataset, lacksMasks in
+    let begun = context.storedStudy?.experiments.filter { $0.baseName == whole.name }.map(\.source) ?? []
+    let added = datasets.filter { !begun.map(\.label).contains($0.label) }
+    let predatesGroups = begun.contains { $0.labelSet?.group == nil }
+    let newGroup = added.isEmpty || predatesGroups ? nil : LabelGroup(added, in: all)
+    return try datasets.map { label, selected, lacksMasks in
+      var dataset = selected
+      dataset.labelSet?.group = begun.first { $0.label == label }?.labelSet?.group ?? newGroup
       var experiment = whole
       experiment.name = set.experimentName(of: label, among: all.labelSummaries.map(\.name))
       experiment.images = dataset.counts

@@ -16,8 +16,9 @@ extension TrainingSettings {
     if isLinearProbe {
       refit = experiment.source.foldCount != nil
     } else {
-      applyGradientDescentDefaults(on: backbone, imageCount: experiment.images.training)
-      batchSize = min(batchSize, experiment.minTrainingImageCount)
+      let shared = trainableLayers == .head ? nil : experiment.source.labelSet?.group?.trainingCounts
+      applyGradientDescentDefaults(on: backbone, imageCount: shared?.upperBound ?? experiment.images.training)
+      batchSize = min(batchSize, shared?.lowerBound ?? experiment.minTrainingImageCount)
     }
   }
 

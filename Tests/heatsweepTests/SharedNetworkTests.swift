@@ -1,0 +1,196 @@
+import Datasets
+import Foundation
+import Images
+import Models
+import Networks
+import Randomness
+import Studies
+import StudyRuns
+import StudyTestKit
+import TestKit
+import Testing
+import Training
+import TrialTestKit
+
+extension EndToEndTests {
+  /// Several labels that train one network.
+  @Suite struct SharedNetworkTests {
+    private static let labels = ["top", "middle", "bottom"]
+    private static let model = "{layers: [conv 3x3x8, pool, conv 3x3x16, pool, global average, dense 2]}"
+    private let sandbox: StudySandbox
+
+    /// Each label is a square with a pattern of its own, in a band of rows. `bottom` is missing for half of the
+    /// images, all of which show it: read as negative, they would teach the opposite.
+    init() throws {
+      sandbox = try StudySandbox()
+      try FileManager.default.createDirectory(
+        at: sandbox.root.appending(path: "scans/masks"), withIntermediateDirectories: true)
+      var random = RandomGenerator(seed: 1)
+      var lines = ["image,top,middle,bottom"]
+      for number in 0..<240 {
+        var pixels = (0..<1024).map { _ in UInt8(110 + random.uniform(below: 36)) }
+        var cells = ["\(number).png"]
+        for (band, label) in Self.labels.enumerated() {
+          let isMissing = band == 2 && number.isMultiple(of: 2)
+          let isPresent = isMissing || random.uniform() < 0.5
+          cells.append(isMissing ? "n/a" : isPresent ? "1" : "0")
+          guard isPresent else { continue }
+          let left = 2 + random.uniform(below: 20)
+          let square = pixels.indices.filter {
+            (10 * band + 2..<10 * band + 10) ~= $0 / 32 && (left..<left + 8) ~= $0 % 32
+          }
+          for pixel in square { pixels[pixel] = [255, 0, pixel.isMultiple(of: 2) ? 255 : 0][band] }
+          try write(pixels.indices.map { square.contains($0) ? 255 : 0 }, to: "masks/\(label)/\(number).png")
+        }
+        try write(pixels, to: "\(number).png")
+        lines.append(cells.joined(separator: ","))
+      }
+      try sandbox.write(lines.joined(separator: "\n"), to: "scans/labels.csv")
+    }
+
+    private func write(_ pixels: [UInt8], to path: String) throws {
+      let file = sandbox.root.appending(path: "scans/\(path)")
+      try FileManager.default.createDirectory(at: file.deletingLastPathComponent(), withIntermediateDirectories: true)
+      try PNGWriter.encode(pixels, width: 32, height: 32, as: .gray).write(to: file)
+    }
+
+    private func writeStudy(labels: String = "all", arms: String = "{name: a}", _ fields: String = "epochs: 12") throws
+    {
+      try sandbox.write(
+        """
+        name: s
+        model: \(Self.model)
+        learning_rate: 0.01
+        last_layer_init: uniform
+        trials_per_arm: 1
+        evaluation: {methods: [hirescam], concepts: false, swap_test: never}
+        \(fields)
+        arms: [\(arms)]
+        experiments:
+          - name: e
+            data:
+              root: scans
+              images: "{id}.png"
+              masks: "masks/{label}/{id}.png"
+              table: labels.csv
+              columns: {id: image}
+              patients: none
+              labels: \(labels)
+        """, to: "study.yaml")
+    }
+
+    private func run(into output: String = "output") throws {
+      try sandbox.succeed("run", "study.yaml", "--workers", "2", "--output", output)
+    }
+
+    private func digests(in output: String = "output") throws -> [String: String?] {
+      let records = try StudyDirectory(sandbox.root.appending(path: output)).records
+      return Dictionary(uniqueKeysWithValues: records.map { ($0.trial.id, $0.result?.modelDigest) })
+    }
+
+    /// Returns the number of different first layers among the models of an arm.
+    private func networkCount(of arm: String) throws -> Int {
+      let directory = try StudyDirectory(sandbox.output)
+      let networks = try directory.records.filter { $0.trial.armName == arm }.map(directory.model).map(\.firstNetwork)
+      return Set(networks.map { $0.parameters[$0.parameters.names[0]].array }).count
+    }
+
+    @Test func `one network learns all labels without the missing ones, and a loss guides the map of each`() throws {
+      try writeStudy(
+        arms: "{name: a}, {name: guided, mitigation: energy}, {name: own, mitigation: background_exchange, epochs: 1}")
+      let check = try sandbox.succeed("check", "study.yaml").output.replacing(/\s+/, with: " ")
+      #expect(check.contains("The arm guided of e trains one network for 3 labels."), "\(check)")
+      #expect(check.contains("The arm own of e trains a network per label, since `background_exchange`"), "\(check)")
+      try run()
+      #expect(try ["a", "guided", "own"].map(networkCount) == [1, 1, 3])
+      let results = try sandbox.results()
+      func value(_ column: String, _ label: String, _ arm: String) -> Double {
+        results["e-\(label)-\(arm)-00"]?[column].flatMap(Double.init) ?? .nan
+      }
+      for label in Self.labels {
+        #expect(value("auroc", label, "a") > 0.95 && value("auroc", label, "guided") > 0.95, "\(label)")
+        #expect(value("hirescam_inside", label, "guided") > value("hirescam_inside", label, "a"), "\(label)")
+      }
+      let directory = try StudyDirectory(sandbox.output)
+      let shared = directory.records.filter { $0.trial.armName == "a" }
+      #expect(shared.allSatisfy { $0.result?.epochs.count == 12 })
+      // The model of `bottom` has learned from the images that lack this label, too.
+      #expect(Set(try shared.map { try directory.model(of: $0).trainingImages.count }).count == 1)
+      let logs = try FileManager.default.contentsOfDirectory(atPath: sandbox.file("logs").path).map {
+        sandbox.text("output/logs/\($0)")
+      }
+      #expect(logs.joined().matches(of: /taking the network of e-top-(?:a|guided)-00/).count == 4)
+    }
+
+    @Test(arguments: [
+      "epochs: 3\nmitigation: energy\naugmentation: {shift: 0.1}\nclass_weights: {bottom: 3}",
+      "epochs: 6\nkeep: best\npatience: 1\nsubset: {images_per_split: 40}\nclass_weights: balanced",
+    ])
+    func `any label trains the same network, also if it is interrupted`(fields: String) throws {
+      try writeStudy(fields)
+      try run()
+      let expected = try digests()
+      let trial = try StudyDirectory(sandbox.output).records[2].trial
+      let cache = ImageCache()
+      let directory = sandbox.root.appending(path: "alone")
+      try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
+      var trainer = TrialTrainer(trial: trial, images: try cache.images(for: trial), directory: directory)
+      trainer.dataset = try cache.dataset(ofLabelsIn: trial) { _ in nil }
+      for steps in [3, 8] {
+        trainer.delegate = TestDelegate(cancellingAfter: steps) { Issue.record("\($0)") }
+        #expect(throws: CancellationError.self) { try trainer.run() }
+      }
+      trainer.delegate = TestDelegate(warn: { Issue.record("\($0)") })
+      #expect(try trainer.run().modelDigest == expected[trial.id])
+    }
+
+    @Test func `killed study resumes to the same weights`() throws {
+      try writeStudy("epochs: 20")
+      try run(into: "whole")
+      let first = try sandbox.start(["run", "study.yaml", "--workers", "2", "--output", "output"])
+      _ = try WorkerProcess.pausedWhileTraining(first, sandbox)
+      let workers = WorkerProcess.all(of: first)
+      first.signal(SIGKILL)
+      for process in workers { kill(process, SIGKILL) }
+      #expect(try first.waitForExit() == -SIGKILL)
+      for process in workers { try eventually("worker \(process) ends") { WorkerProcess.hasEnded(process) } }
+      #expect(!sandbox.checkpoints("e-top-a-00").isEmpty)
+      try run()
+      #expect(try digests() == digests(in: "whole") && sandbox.results()["e-top-a-00"]?["attempts"] == "2")
+    }
+
+    @Test func `label that is added later gets a network of its own, and changes no result`() throws {
+      try writeStudy(labels: "[top, bottom]", "epochs: 1")
+      try run()
+      let before = try digests()
+      try writeStudy(labels: "[top, bottom, middle]", "epochs: 1")
+      try run()
+      #expect(try digests().filter { before[$0.key] != nil } == before && networkCount(of: "a") == 2)
+    }
+
+    @Test func `study that has begun with a network per label goes on so`() throws {
+      try writeStudy()
+      let file = try StudyFile(path: sandbox.root.appending(path: "study.yaml").path)
+      let fresh = try file.resolved(with: DatasetStore())
+      var json = String(decoding: try JSONEncoder.stable.encode(fresh), as: UTF8.self)
+      json = json.replacing(#""labelSet":{"group":"#, with: #""labelSet":{"unknown":"#)
+      let trials = try file.resolved(
+        with: DatasetStore(), continuing: JSONDecoder().decode(Study.self, from: Data(json.utf8))
+      ).trials()
+      #expect(Set(fresh.trials().map(\.seed)).count == 1 && fresh.trials().allSatisfy { $0.sharedLabelIndex != nil })
+      #expect(Set(trials.map(\.seed)).count == 3 && trials.allSatisfy { $0.sharedLabelIndex == nil })
+    }
+
+    @Test func `labels of a search share each network, and prune and choose on their own`() throws {
+      try writeStudy(
+        arms: "{name: a, weight_decay: {low: 0.001, high: 1}, pruner: asha, sampler: sobol}",
+        "epochs: 4\nfinal_trials: 1")
+      try sandbox.write(
+        sandbox.text("study.yaml").replacing("trials_per_arm: 1", with: "trials_per_arm: 5"), to: "study.yaml")
+      try run()
+      let records = try StudyDirectory(sandbox.output).records
+      #expect(records.count == 18 && records.allSatisfy { [.done, .pruned].contains($0.state) })
+      #expect(records.count(where: \.trial.isFinal) == 3)
+    }
+  }
+}
