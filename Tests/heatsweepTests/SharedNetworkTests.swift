@@ -116,10 +116,10 @@ extension EndToEndTests {
       #expect(shared.allSatisfy { $0.result?.epochs.count == 12 })
       // The model of `bottom` has learned from the images that lack this label, too.
       #expect(Set(try shared.map { try directory.model(of: $0).trainingImages.count }).count == 1)
-      let logs = try FileManager.default.contentsOfDirectory(atPath: sandbox.file("logs").path).map {
-        sandbox.text("output/logs/\($0)")
+      for id in ["middle-a", "bottom-a", "middle-guided", "bottom-guided"].map({ "e-\($0)-00" }) {
+        let log = sandbox.text("output/logs/trials/\(id).log")
+        #expect(log.contains("taking the network of e-") && !log.contains(", loss "), "\(log)")
       }
-      #expect(logs.joined().matches(of: /taking the network of e-top-(?:a|guided)-00/).count == 4)
     }
 
     @Test(arguments: [
