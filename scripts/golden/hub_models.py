@@ -5,7 +5,7 @@
     hub_models.py DIRECTORY NAME...    models of the Hugging Face Hub, such as facebook/dinov2-base
 
 To test the latter, run: HEATSWEEP_TEST_HUB_MODELS=DIRECTORY scripts/test --filter TransformerTests
-Requires torch and transformers (4.57).
+Requires torch and transformers (4.57 or later).
 """
 
 import sys
@@ -31,13 +31,23 @@ def tiny_models():
     vit = transformers.ViTForImageClassification(transformers.ViTConfig(**sizes, **options))
     for parameter in [*dinov2.parameters(), *vit.parameters()]:
         parameter.data += torch.empty_like(parameter).uniform_(-0.5, 0.5)
-    return {"tiny-dinov2": dinov2, "tiny-vit": vit}
+    return {"tiny-dinov2": dinov2, "tiny-vit": vit, "tiny-registers": tiny_registers(sizes)}
+
+
+def tiny_registers(sizes):
+    """Its position embedding has 7 x 7 patches, and shrinks along the rows, where antialiasing matters most."""
+    options = {**sizes, "image_size": 28, "mlp_ratio": 2, "num_register_tokens": 3}
+    model = transformers.Dinov2WithRegistersModel(transformers.Dinov2WithRegistersConfig(**options))
+    for parameter in model.parameters():
+        parameter.data += torch.empty_like(parameter).uniform_(-0.5, 0.5)
+    return model
 
 
 def write(model, folder):
     """The images are not square, so that the position embedding is resized."""
     side, patch = min(model.config.image_size, 224), model.config.patch_size
-    images = torch.randn(2, 3, side + patch, side + 2 * patch)
+    rows = side // 2 // patch * patch if hasattr(model.config, "num_register_tokens") else side + patch
+    images = torch.randn(2, 3, rows, side + 2 * patch)
     options = {"interpolate_pos_encoding": True} if model.config.model_type == "vit" else {}
     with torch.no_grad():
         tokens = model.eval().base_model(images, **options).last_hidden_state

@@ -35,7 +35,7 @@ import Testing
 
   /// `scripts/golden/hub_models.py` writes the models.
   @Test func `tokens are those of the library transformers`() throws {
-    var folders = try ["tiny-dinov2", "tiny-vit"].map { try goldenFile($0, in: .module) }
+    var folders = try ["tiny-dinov2", "tiny-registers", "tiny-vit"].map { try goldenFile($0, in: .module) }
     if let path = ProcessInfo.processInfo.environment["HEATSWEEP_TEST_HUB_MODELS"] {
       folders += try FileManager.default.contentsOfDirectory(at: URL(filePath: path), includingPropertiesForKeys: nil)
     }
@@ -51,6 +51,10 @@ import Testing
       let error = relativeError(tokens.array, try #require(expected["tokens"]).array.map(Double.init))
       print("\(folder.lastPathComponent): the tokens differ by \(error)")
       #expect(error < 1e-4, "\(folder.lastPathComponent)")
+      // The feature map has the last tokens, and so no register.
+      let cells = try Self.cells(network, parameters, images.sliced(1..<2, axis: 0))
+      #expect(relativeError(cells, tokens.array.suffix(cells.count).map(Double.init)) < 1e-4)
+      #expect(network.hasAttentionOverFeatureMap)
     }
   }
 
@@ -87,7 +91,7 @@ import Testing
   }
 
   @Test(arguments: [
-    (#"{"model_type": "dinov2_with_registers"}"#, "`dinov2_with_registers`, and only"),
+    (#"{"model_type": "swin"}"#, "`swin`, and only"),
     (#"{"model_type": "dinov2", "use_swiglu_ffn": true}"#, "`use_swiglu_ffn`"),
     (#"{"model_type": "vit", "hidden_act": "quick_gelu"}"#, "`hidden_act: quick_gelu`"),
     (#"{"model_type": "vit", "num_channels": 1}"#, "`num_channels`"),

@@ -7,6 +7,9 @@ package struct TransformerConfiguration: Codable, Hashable, Sendable {
     /// `Dinov2Model`, which scales the output of each attention and MLP by learned factors.
     case dinov2
 
+    /// `Dinov2WithRegistersModel`, which has further tokens that belong to no patch.
+    case dinov2WithRegisters = "dinov2_with_registers"
+
     /// `ViTModel`.
     case vit
   }
@@ -39,10 +42,14 @@ package struct TransformerConfiguration: Codable, Hashable, Sendable {
   let hasQKVBias: Bool
   let activation: Activation.Function
 
+  /// `nil` for the kinds without registers, so that their trials keep their identities.
+  var registerCount: Int?
+
   /// Whether a network can be built. The sizes may come from an untrusted file.
   var hasValidSizes: Bool {
     [width, headCount, mlpWidth, patchSize, imageSize].allSatisfy((1...32_768).contains) && (1...128).contains(depth)
       && patchSize <= imageSize && width.isMultiple(of: headCount) && (0...1).contains(epsilon)
+      && (0...1024).contains(registerCount ?? 0)
   }
 }
 
@@ -62,6 +69,7 @@ extension TransformerConfiguration {
     let qkvBias: Bool?
     let hiddenAct: String?
     let useSwigluFfn: Bool?
+    let numRegisterTokens: Int?
   }
 
   private static let activations: [String: Activation.Function] = [
@@ -79,17 +87,18 @@ extension TransformerConfiguration {
         """)
     }
 
+    let kinds = Kind.allCases.map { "`\($0.rawValue)`" }.joined(separator: ", ")
     guard let data = try? Data(contentsOf: url) else { throw unsupported("there is no file \(Self.fileName)") }
     let decoder = JSONDecoder()
     decoder.keyDecodingStrategy = .convertFromSnakeCase
     guard let file = try? decoder.decode(File.self, from: data) else {
-      throw unsupported("\(Self.fileName) is damaged, or describes another architecture than `dinov2` and `vit`")
+      throw unsupported("\(Self.fileName) is damaged, or describes another architecture than \(kinds)")
     }
     guard let type = file.modelType else {
       throw unsupported("this is no model of the library transformers", source: "hf_hub:OWNER/NAME")
     }
     guard let kind = Kind(rawValue: type) else {
-      throw unsupported("`model_type` is `\(type.prefix(40))`, and only `dinov2` and `vit` are built in")
+      throw unsupported("`model_type` is `\(type.prefix(40))`, and only \(kinds) are built in")
     }
     guard let activation = Self.activations[file.hiddenAct ?? "gelu"] else {
       throw unsupported("`hidden_act: \(file.hiddenAct?.prefix(40) ?? "")` is not supported")
@@ -101,9 +110,9 @@ extension TransformerConfiguration {
     self.init(
       kind: kind, width: width, depth: file.numHiddenLayers ?? 12, headCount: file.numAttentionHeads ?? 12,
       mlpWidth: kind == .vit ? file.intermediateSize ?? 3072 : widthByRatio,
-      patchSize: file.patchSize ?? (kind == .vit ? 16 : 14), imageSize: file.imageSize ?? 224,
+      patchSize: file.patchSize ?? (kind == .dinov2 ? 14 : 16), imageSize: file.imageSize ?? 224,
       epsilon: file.layerNormEps ?? (kind == .vit ? 1e-12 : 1e-6), hasQKVBias: file.qkvBias ?? true,
-      activation: activation)
+      activation: activation, registerCount: kind == .dinov2WithRegisters ? file.numRegisterTokens ?? 4 : nil)
     guard hasValidSizes else { throw NetworkError("\(name): the sizes in \(Self.fileName) are invalid") }
   }
 }

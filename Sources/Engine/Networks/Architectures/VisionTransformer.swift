@@ -13,7 +13,7 @@ extension Architecture {
       name: name, summary: summary, reference: configuration.kind.reference, pretrainedWeights: pretrainedWeights,
       sizeUnit: configuration.patchSize, configuration: configuration,
       addLayers: { network, _ in try network.addTransformer(configuration) },
-      addPooledHead: { try $0.addHead(reading: $1, patchSize: configuration.patchSize, classCount: $2) })
+      addPooledHead: { try $0.addHead(reading: $1, of: configuration, classCount: $2) })
   }
 }
 
@@ -24,7 +24,7 @@ extension TransformerConfiguration.Kind {
   /// The publication: authors (year). Title. Journal.
   package var reference: String {
     switch self {
-    case .dinov2:
+    case .dinov2, .dinov2WithRegisters:
       """
       Oquab, M., Darcet, T., Moutakanni, T., Vo, H. V., Szafraniec, M., et al. (2023). DINOv2: Learning robust visual \
       features without supervision. arXiv:2304.07193.
@@ -40,7 +40,8 @@ extension TransformerConfiguration.Kind {
   /// The names of the layers in a block. ViT has no layer scale, so that its sums get the names of their branches.
   fileprivate var layerNames: (norms: [String], hidden: String, activation: String, output: String, sums: [String]) {
     switch self {
-    case .dinov2: (["norm1", "norm2"], "mlp.fc1", "mlp.activation", "mlp.fc2", ["layer_scale1", "layer_scale2"])
+    case .dinov2, .dinov2WithRegisters:
+      (["norm1", "norm2"], "mlp.fc1", "mlp.activation", "mlp.fc2", ["layer_scale1", "layer_scale2"])
     case .vit:
       (
         ["layernorm_before", "layernorm_after"], "intermediate.dense", "intermediate.activation", "output.dense",
@@ -63,7 +64,8 @@ extension Network {
     let columns = imageWidth / patchSize
     let heads = configuration.headCount
     let headWidth = width / heads
-    let tokens = 1 + rows * columns
+    let registers = configuration.registerCount ?? 0
+    let tokens = 1 + registers + rows * columns
     let projection = Convolution(filters: width, window: Window(patchSize, stride: patchSize), hasBias: true)
     try add("embeddings.patch_embeddings.projection", projection)
     let patches = try add("embeddings.flatten", Reshaping([rows * columns, width]))
@@ -79,17 +81,19 @@ extension Network {
     let positions = try addParameter("position_embeddings", count: 1 + embeddedPatches * embeddedPatches)
     let grid = try addSlice(
       "embeddings.grid", of: positions, from: 1, shape: [embeddedPatches, embeddedPatches, width])
-    try add("embeddings.resized_grid", Interpolation(rows: rows, columns: columns, .cubic), [grid])
+    let method: Interpolation.Method = configuration.kind == .dinov2WithRegisters ? .antialiasedCubic : .cubic
+    try add("embeddings.resized_grid", Interpolation(rows: rows, columns: columns, method), [grid])
     let patchPositions = try add("embeddings.patch_positions", Reshaping([rows * columns, width]))
     let patchTokens = try add("embeddings.patches", Arithmetic.add, [patches, patchPositions])
     let classPosition = try addSlice("embeddings.class_position", of: positions, from: 0, shape: [1, width])
     let classToken = try add(
       "embeddings.class", Arithmetic.add, [try addParameter("cls_token", count: 1), classPosition])
-    var x = try add("embeddings.tokens", Concatenation(axis: 0), [classToken, patchTokens])
+    let registerTokens = registers > 0 ? [try addParameter("register_tokens", count: registers)] : []
+    var x = try add("embeddings.tokens", Concatenation(axis: 0), [classToken] + registerTokens + [patchTokens])
 
     /// Adds the last layer's output to x. DINOv2 first multiplies each channel by a learned scale.
     func addResidual(_ name: String) throws {
-      if configuration.kind == .dinov2 {
+      if configuration.kind != .vit {
         let scale = ConstantParameter(name: "lambda1", shape: [1, width], isTrainable: true, storedSizes: [width])
         try add(name, Arithmetic(.multiply, constant: scale))
       }
@@ -127,13 +131,15 @@ extension Network {
     try add("layernorm", normalization, [x])
   }
 
-  /// Adds a classifier to tokens, of which the first one is the class token.
-  fileprivate mutating func addHead(reading pool: GlobalPool, patchSize: Int, classCount: Int) throws {
+  /// Adds a classifier to tokens, which are the class token, any registers, and the patches.
+  fileprivate mutating func addHead(
+    reading pool: GlobalPool, of configuration: TransformerConfiguration, classCount: Int
+  ) throws {
     let output = layers.count - 1
     let width = layers[output].shape[1]
     if pool != .token {
-      let shape = [imageHeight / patchSize, imageWidth / patchSize, width]
-      _ = try addSlice("patches", of: output, from: 1, shape: shape)
+      let shape = [imageHeight / configuration.patchSize, imageWidth / configuration.patchSize, width]
+      _ = try addSlice("patches", of: output, from: 1 + (configuration.registerCount ?? 0), shape: shape)
       try add("pooler", AveragePool.global)
       try add("mean", Reshaping([width]))
     }

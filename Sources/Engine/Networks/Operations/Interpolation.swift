@@ -17,6 +17,9 @@ package struct Interpolation: ImageOperation {
     /// `bicubic`.
     case cubic
 
+    /// PyTorch's `bicubic` with `antialias`: the coefficient is -0.5, and the kernel widens as an image shrinks.
+    case antialiasedCubic = "antialiased_cubic"
+
     /// The mean of the pixels that the output pixel covers, as in PyTorch's `AdaptiveAvgPool2d`.
     case area
   }
@@ -122,6 +125,15 @@ extension Interpolation.Method {
           : ((-0.75 * distance + 3.75) * distance - 6) * distance + 3
         return (Int(first) + offset, weight)
       }
+    case .antialiasedCubic:
+      let taps = (0..<inputs).map { pixel -> (pixel: Int, weight: Double) in
+        let distance = min(abs(center - Double(pixel)) / max(scale, 1), 2)
+        let near = (1.5 * distance - 2.5) * distance * distance + 1
+        let far = ((-0.5 * distance + 2.5) * distance - 4) * distance + 2
+        return (pixel, distance <= 1 ? near : far)
+      }
+      let sum = taps.reduce(0) { $0 + $1.weight }
+      return taps.map { ($0.pixel, $0.weight / sum) }
     case .area:
       let first = output * inputs / outputs
       let end = ((output + 1) * inputs + outputs - 1) / outputs
