@@ -67,7 +67,7 @@ final class ExportScriptTests {
 
   /// The model is in a folder with the layout of Hugging Face's cache, so that nothing is downloaded.
   @Test(.enabled(if: Python.withModules("timm", "huggingface_hub") != nil, "requires timm"))
-  func `model of the Hub without a classifier gets one, with a note`() throws {
+  func `model of the Hub without a classifier gets the same one each time, with a note`() throws {
     let export = try run(
       "-c",
       """
@@ -85,12 +85,15 @@ final class ExportScriptTests {
       timm.models._hub.save_for_hf(model, repository / "snapshots" / revision, safe_serialization=True)
       (repository / "refs").mkdir()
       (repository / "refs/main").write_text(revision)
-      sys.argv = [sys.argv[1], "hf_hub:lab/net", "net.onnx", "--size", "32"]
-      runpy.run_path(sys.argv[0])
+      script = sys.argv[1]
+      for file in ("net.onnx", "again.onnx"):
+          sys.argv = [script, "hf_hub:lab/net", file, "--size", "32"]
+          runpy.run_path(script)
       """, repositoryRoot.appending(path: "scripts/export-model").path)
     try #require(export.status == 0 && export.errors.contains("has no classifier"), "\(export.errors)")
     let network = try ImportedNetwork(onnx: data("net.onnx"), name: "net", inputShape: [32, 32, 3]).network
-    #expect(network.layers.last?.shape.sizes == [2])
+    #expect(network.layers.last?.shape.sizes == [1000])
+    #expect(try data("net.onnx") == data("again.onnx"))
   }
 
   @Test(.enabled(if: Python.withModules("timm") != nil, "requires timm"))

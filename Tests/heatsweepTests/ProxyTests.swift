@@ -39,7 +39,7 @@ struct ProxyTests {
         "REQUESTS_CA_BUNDLE": bundle, "CURL_CA_BUNDLE": bundle.isEmpty ? "" : "ignored", "SSL_CERT_FILE": "",
         "XDG_DATA_HOME": sandbox.root.path,
       ]
-      let run = try sandbox.start(["fetch", "timm/tiny.test"], environment: environment)
+      let run = try sandbox.start(["fetch", "lab/tiny.test"], environment: environment)
       try expectSingleLineError(run, [text, "the proxy http://\(address) of https_proxy"])
       #expect(!run.errors.contains(password))
     }
@@ -51,7 +51,7 @@ struct ProxyTests {
     for bundle in ["trusted/proxy.pem", "trusted"] {
       try expectError("HTTP status 404", bundle: bundle)
     }
-    #expect(proxy.output.contains("GET /timm/tiny.test/"))
+    #expect(proxy.output.contains("GET /lab/tiny.test/"))
     proxy.signal(SIGKILL)
     try proxy.waitForExit()
     try expectError("cannot download")

@@ -201,7 +201,7 @@ extension EndToEndTests {
     @Test func `study uses weights downloaded from the hub`() throws {
       let hub = sandbox.root.appending(path: "hub")
       let data = sandbox.root.appending(path: "cache/weights")
-      let repository = hub.appending(path: "timm/tiny.test/resolve/main")
+      let repository = hub.appending(path: "lab/tiny.test/resolve/main")
       try FileManager.default.createDirectory(at: repository, withIntermediateDirectories: true)
 
       func write(_ contents: Data, to name: String) throws {
@@ -212,31 +212,31 @@ extension EndToEndTests {
         try sandbox.start(arguments, environment: ["HF_ENDPOINT": "file://\(hub.path)"])
       }
 
-      try sandbox.write("weights: timm/tiny.test\n" + TinyStudy.text, to: "tiny.yaml")
+      try sandbox.write("weights: lab/tiny.test\n" + TinyStudy.text, to: "tiny.yaml")
       try expectSingleLineError(
         try start("run", "tiny.yaml"),
-        ["cannot download file://", "run 'heatsweep fetch timm/tiny.test' there", "from random weights"])
+        ["cannot download file://", "run 'heatsweep fetch lab/tiny.test' there", "from random weights"])
 
       try write(Data(#"{"pretrained_cfg": {"mean": [0.4], "std": [0.2]}}"#.utf8), to: "config.json")
       try expectSingleLineError(
-        try start("fetch", "timm/tiny.test"), ["cannot download", "model.safetensors", "check the name"])
+        try start("fetch", "lab/tiny.test"), ["cannot download", "model.safetensors", "check the name"])
       try write(Data("<html>login</html>".utf8), to: "model.safetensors")
-      try expectSingleLineError(try start("fetch", "timm/tiny.test"), ["invalid safetensors file"])
+      try expectSingleLineError(try start("fetch", "lab/tiny.test"), ["invalid safetensors file"])
       #expect(try FileManager.default.subpathsOfDirectory(atPath: data.path).allSatisfy { !$0.contains("json") })
 
       try write(Network.compact.initialParameters(seed: 99).safetensors().encoded(), to: "model.safetensors")
-      #expect(try start("fetch", "timm/tiny.test").waitForExit() == 0)
+      #expect(try start("fetch", "lab/tiny.test").waitForExit() == 0)
       let warning = "does not state the preprocessing"
       let check = try start("check", "tiny.yaml")
       #expect(try check.waitForExit() == 0 && !check.output.contains(warning), "\(check.errors)")
-      let download = data.appending(path: "timm/tiny.test/model.safetensors")
+      let download = data.appending(path: "lab/tiny.test/model.safetensors")
       let weights = try Data(contentsOf: download)
       try (weights.dropLast(4096) + Data(repeating: 1, count: 4096)).write(to: download)
       let repair = try start("check", "tiny.yaml")
       #expect(try repair.waitForExit() == 0 && repair.errors.contains("is damaged"), "\(repair.errors)")
       #expect(try Data(contentsOf: download) == weights)
       // The preprocessing is that of config.json.
-      try FileManager.default.removeItem(at: data.appending(path: "timm/tiny.test/config.json"))
+      try FileManager.default.removeItem(at: data.appending(path: "lab/tiny.test/config.json"))
       let other = try start("check", "tiny.yaml")
       #expect(try other.waitForExit() == 0 && other.output.contains(warning), "\(other.errors)")
     }
@@ -247,11 +247,11 @@ extension EndToEndTests {
       environment["XDG_DATA_HOME"] = sandbox.root.path
       environment["HEATSWEEP_CACHE"] = ""
       environment[variable] = sandbox.root.appending(path: path).path
-      let arguments = ["fetch", "timm/tiny.test"]
+      let arguments = ["fetch", "lab/tiny.test"]
       try expectSingleLineError(try sandbox.start(arguments, environment: environment), ["unset HF_HUB_OFFLINE"])
 
       let files = FileManager.default
-      let repository = sandbox.root.appending(path: "huggingface/hub/models--timm--tiny.test")
+      let repository = sandbox.root.appending(path: "huggingface/hub/models--lab--tiny.test")
       for folder in ["blobs", "refs", "snapshots/a1", "snapshots/b2", ".no_exist/b2"] {
         try files.createDirectory(at: repository.appending(path: folder), withIntermediateDirectories: true)
       }
@@ -268,7 +268,7 @@ extension EndToEndTests {
       let run = try sandbox.start(arguments, environment: environment)
       #expect(try run.waitForExit() == 0, "\(run.errors)")
       try files.removeItem(at: repository)
-      let stored = sandbox.root.appending(path: "heatsweep/weights/timm/tiny.test/model.safetensors")
+      let stored = sandbox.root.appending(path: "heatsweep/weights/lab/tiny.test/model.safetensors")
       #expect(try Data(contentsOf: stored) == weights)
     }
 

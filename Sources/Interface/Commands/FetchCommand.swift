@@ -16,7 +16,7 @@ struct FetchCommand: ParsableCommand {
       timm's weights, or torchvision's if the tag starts with 'tv'. The environment variable HF_ENDPOINT selects a \
       mirror. Files in Hugging Face's cache (HF_HUB_CACHE, HF_HOME) are copied from there, and HF_HUB_OFFLINE=1 \
       forbids downloads. A gated model needs the token in HF_TOKEN, or that of 'hf auth login'. \
-      For models that are not built in, run the script heatsweep-export-model.
+      A network of timm that is not built in is exported by heatsweep-export-model, which needs Python with timm.
 
       Example: heatsweep fetch timm/resnet18.a1_in1k
       """)
@@ -31,6 +31,10 @@ struct FetchCommand: ParsableCommand {
   var from: String?
 
   func run() throws {
+    if let model = TimmModel(name) {
+      try model.exportIfMissing(from: from)
+      return writeOutput("\(name): \(model.file.deletingLastPathComponent().path)")
+    }
     guard let weights = HubWeights(repository: name) else {
       throw HeatsweepError("\(name): expected a repository of the Hugging Face Hub, such as timm/resnet18.a1_in1k")
     }

@@ -1,3 +1,4 @@
+import Application
 import ArgumentParser
 import DatasetSources
 import Documents
@@ -46,12 +47,14 @@ struct LayersCommand: ParsableCommand {
   }
 
   private func loadNetwork() throws -> Network {
+    try TimmModel(model)?.exportIfMissing()
     let input = size ?? Self.defaultSize
     let here = URL(filePath: FileManager.default.currentDirectoryPath)
     let pretrained = PathKind(of: model) == .file ? nil : PretrainedModel(model)
     if let architecture = try pretrained?.architecture(relativeTo: here) ?? Architecture(named: model) {
+      let (rows, columns) = (size == nil ? architecture.exportedSize : nil) ?? (input.rows, input.columns)
       return try architecture.network(
-        imageHeight: input.rows, imageWidth: input.columns, imageChannels: channels, classCount: classes)
+        imageHeight: rows, imageWidth: columns, imageChannels: channels, classCount: classes)
     }
     guard FileManager.default.fileExists(atPath: model) else { throw unknownModelError }
     if model.hasSuffix(".\(Pipeline.fileExtension)") {

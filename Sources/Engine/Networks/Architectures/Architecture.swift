@@ -22,6 +22,9 @@ package struct Architecture: Sendable {
   /// The sides of images should be multiples of this number of pixels.
   package var sizeUnit = 32
 
+  /// The size that a network was exported for, which may be the only one that it takes; `nil` for other networks.
+  package var exportedSize: (rows: Int, columns: Int)?
+
   /// The sizes of a transformer, of which several may have the same name; `nil` for other networks.
   var configuration: TransformerConfiguration?
 
@@ -63,6 +66,15 @@ extension Architecture {
         try addFeatures(&network)
         try network.addClassifier("fc", classCount: classCount)
       })
+  }
+
+  /// Creates the architecture of a network that another program has exported.
+  package init(name: String, exported: Network) {
+    let description = Network.Description(exported)
+    self.init(
+      name: name, summary: name, requiredChannels: exported.imageChannels,
+      exportedSize: (exported.imageHeight, exported.imageWidth),
+      addLayers: { $0 = try description.network(for: $0.inputShape).replacingClassifier(classCount: $1) })
   }
 
   package init?(named name: String) {

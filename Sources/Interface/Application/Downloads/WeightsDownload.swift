@@ -16,10 +16,14 @@ package enum WeightsDownload {
     try fetchMissing(file.outline.weights.filter { !exists($0, relativeTo: file.directory) })
   }
 
-  /// Downloads some `PretrainedModel`s, except for folders and earlier downloads. Other names are ignored.
+  /// Downloads or exports some `PretrainedModel`s, except for folders and stored ones. Other names are ignored.
   static func fetchMissingModels(_ names: [String], relativeTo directory: URL) throws {
-    for name in names.uniqued() where !exists(name, relativeTo: directory) {
-      try fetchMissing([name], asTransformer: PretrainedModel(name)?.builtInArchitecture == nil)
+    for name in names.uniqued() {
+      if let model = TimmModel(name) {
+        try model.exportIfMissing()
+      } else if !exists(name, relativeTo: directory) {
+        try fetchMissing([name], asTransformer: PretrainedModel(name)?.builtInArchitecture == nil)
+      }
     }
   }
 

@@ -42,8 +42,9 @@ extension StudyDraft {
   }
 
   /// The size to which images are resized. A pretrained network gets about the area of 224 x 224 pixels. Other networks
-  /// get the median size of the images, limited by `maxSideFromScratch`.
+  /// get the median size of the images, limited by `maxSideFromScratch`. An exported one keeps its size.
   var size: PixelSize {
+    if let (rows, columns) = architecture.exportedSize { return PixelSize(rows: rows, columns: columns) }
     guard !isPretrained else { return size(withAreaOfSquare: Self.pretrainedSide) }
     let scale = Self.maxSideFromScratch / Double(max(scan.size.rows, scan.size.columns))
 

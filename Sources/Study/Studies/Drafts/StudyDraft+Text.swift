@@ -55,7 +55,7 @@ extension StudyDraft {
     }
     let sides: YAMLValue = [.number(size.rows), .number(size.columns)]
     fields.append(.field("size", sides, comment: "rows and columns to which images are resized"))
-    if isPretrained {
+    if isPretrained, architecture.exportedSize == nil {
       let smaller = size(withAreaOfSquare: Self.reducedSide)
       let effect = "takes less than half of the time, but can reduce accuracy considerably."
       fields.append(.comment("The size [\(smaller.rows), \(smaller.columns)] \(effect)"))

@@ -31,7 +31,8 @@ package struct StudyTemplate {
       .field("patients", "none", comment: "if each file is another patient, instead of a field or a column"),
     ]
     let isPretrained = architecture.pretrainedWeights != nil
-    let side = YAMLValue.number(Int(isPretrained ? StudyDraft.pretrainedSide : StudyDraft.maxSideFromScratch))
+    let side = Int(isPretrained ? StudyDraft.pretrainedSide : StudyDraft.maxSideFromScratch)
+    let (rows, columns) = architecture.exportedSize ?? (side, side)
     var data = dataset?.source.layout?.yamlEntries(formatPath: directory.abbreviating) ?? []
     if let masks = dataset?.maskFolder { data.append(.field("masks", .text(directory.abbreviating(masks)))) }
     data.append(.comment("Describe the dataset here. These lines only show the form:"))
@@ -40,7 +41,8 @@ package struct StudyTemplate {
     if options.headerPatients == .ignored { data.append(.field(HeaderPatients.field, .boolean(true))) }
     if let folder = options.counterexamples { data.append(.field("counterexamples", .text(folder))) }
     data.append(.field("split", ["folds": 5], comment: "a cross-validation; remove it if the dataset has splits"))
-    data.append(.field("size", [side, side], comment: "rows and columns to which images are resized"))
+    data.append(
+      .field("size", [.number(rows), .number(columns)], comment: "rows and columns to which images are resized"))
     let mitigated = YAMLEntry.item(["name": "recommended", "mitigation": "recommended"])
     let further =
       dataset?.maskFolder == nil ? [.comment("If you describe masks, add:"), .disabled(mitigated)] : [mitigated]

@@ -35,8 +35,10 @@ package struct HubWeights: Sendable {
     Architecture.all.first { $0.timmName == architecture || $0.pretrainedWeights == repository }
   }
 
-  /// The folder of the download: in `$HEATSWEEP_CACHE` if that is set, unless the user's data directory has it already.
-  package var directory: URL {
+  package var directory: URL { Self.directory(named: repository) }
+
+  /// The folder of a download: in `$HEATSWEEP_CACHE` if that is set, unless the user's data directory has it already.
+  static func directory(named repository: String) -> URL {
     let usual = UserDirectory.data.appending(path: "weights").appending(path: repository)
     guard
       let cached = UserDirectory.chosenCache()?.perUserFolder("weights", warn: { _ in })?.appending(path: repository)

@@ -3,7 +3,7 @@ import Foundation
 import Networks
 
 /// A name that stands for both a network and its weights: a repository of the Hugging Face Hub, such as
-/// `facebook/dinov2-base`, or a folder with the same files.
+/// `facebook/dinov2-base`, a folder with the same files, or a `TimmModel`.
 package struct PretrainedModel {
   package let name: String
 
@@ -26,7 +26,7 @@ package struct PretrainedModel {
       return Architecture(name: name, configuration: configuration)
     }
 
-    var architecture = try builtInArchitecture ?? described()
+    var architecture = try TimmModel(name)?.architecture() ?? builtInArchitecture ?? described()
     architecture.pretrainedWeights = name
     return architecture
   }

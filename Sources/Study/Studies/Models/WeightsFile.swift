@@ -118,10 +118,11 @@ package struct WeightsFile: Codable, Sendable, Hashable {
   }
 
   /// Returns the path of the file on this machine. The first existing candidate is used: the copy at `pathOfCopy()`,
-  /// the original `path`, or a download of the same Hub repository.
+  /// the original `path`, or a download or an export of the same name.
   private func localPath() -> String {
     let copy = UserDirectory.data.appending(path: pathOfCopy()).path
-    let candidates = [copy, path, HubWeights(downloadedTo: path)?.file.path].compactMap(\.self)
+    let namesake = isONNX ? TimmModel(exportedTo: path)?.file : HubWeights(downloadedTo: path)?.file
+    let candidates = [copy, path, namesake?.path].compactMap(\.self)
     return candidates.first { FileManager.default.fileExists(atPath: $0) } ?? path
   }
 }

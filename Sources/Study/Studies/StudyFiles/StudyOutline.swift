@@ -58,7 +58,9 @@ package struct StudyOutline {
 
   private mutating func addFiles(of arm: DocumentFields) throws {
     var named = try arm["weights"]?.weightsSpecifier() ?? "auto"
-    if case .pretrained(let model) = try arm["model"].map(ModelField.init) {
+    let field = try arm["model"].map(ModelField.init)
+    if case .timm(let model) = field, !models.contains(model.name) { models.append(model.name) }
+    if case .pretrained(let model) = field {
       if model.builtInArchitecture == nil, !models.contains(model.name) { models.append(model.name) }
       if named == "auto" { named = model.name }
     }

@@ -88,11 +88,13 @@ struct ArmModel {
   private static func readModel(
     _ fields: DocumentFields, for format: ImageFormat, layers: [String], in directory: URL
   ) throws -> (kind: ModelKind, network: Network, embeddedWeights: WeightsFile?) {
-    if let field = fields["model"], case .pretrained(let model) = try ModelField(field) {
+    if let field = fields["model"] {
+      let model = try ModelField(field)
       // Errors in the architecture are reported separately, since the `catch` below attributes errors to the image
       // size.
       do {
-        _ = try model.architecture(relativeTo: directory)
+        if case .pretrained(let model) = model { _ = try model.architecture(relativeTo: directory) }
+        if case .timm(let model) = model { try model.requireExport() }
       } catch {
         throw field.error("\(error)")
       }

@@ -16,6 +16,7 @@ enum ModelField {
   case heatsweepFile(path: String)
 
   case pretrained(PretrainedModel)
+  case timm(TimmModel)
 
   /// A list of layers in the syntax of `Network.sequential`.
   case layers([String])
@@ -26,6 +27,10 @@ enum ModelField {
   init(_ field: DocumentField) throws {
     if let path = field.node.text, path.hasSuffix(".\(Pipeline.fileExtension)") {
       self = .heatsweepFile(path: path)
+      return
+    }
+    if let model = field.node.text.flatMap(TimmModel.init(_:)) {
+      self = .timm(model)
       return
     }
     guard field.node.fields != nil else {
@@ -52,17 +57,10 @@ enum ModelField {
     }
   }
 
-  /// Returns advice on what to write instead if `model` names a model file or an unsupported timm model; otherwise
-  /// `nil`.
+  /// Returns advice on what to write instead if `model` names a model file; otherwise `nil`.
   private static func advice(forName name: String) -> String? {
     if name.hasSuffix(".onnx") { return "write `{onnx: \(DocumentField.truncated(name))}` for a model in a file" }
-    if let advice = ImportedNetwork.exportAdvice(for: name) { return advice }
-    guard name.hasPrefix("timm/"), let weights = HubWeights(repository: name), weights.builtInArchitecture == nil
-    else { return nil }
-    return """
-      \(weights.architecture) is not built in; for a model of timm, run `heatsweep-export-model timm:NAME FILE.onnx` \
-      and set `model: {onnx: FILE.onnx}`
-      """
+    return ImportedNetwork.exportAdvice(for: name)
   }
 
   /// Returns the model, and the weights that its file contains.
@@ -74,6 +72,7 @@ enum ModelField {
       if let architecture = model.builtInArchitecture { return (.named(architecture.name), nil) }
       let (name, configuration) = try model.transformer(relativeTo: directory)
       return (.transformer(name: name, configuration), nil)
+    case .timm(let model): return try Self.model(at: model.file, output: nil, for: format)
     case .layers(let layers): return (.described(Network.Description(try Self.network(of: layers, for: format))), nil)
     case .onnxFile(let path, let output):
       let url = URL(fileURLWithPath: path, relativeTo: directory).standardizedFileURL
