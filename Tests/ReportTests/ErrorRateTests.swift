@@ -138,6 +138,8 @@ import Testing
     design.armCount = 1
     let step = NullStudy(design, seed: 1, conceptEffect: 4).report.firstScreen.nextStep
     #expect(step.contains("{ignore: [CUES]}") && step.contains("Ignoring a sign of the disease does harm"), "\(step)")
+    let python = NullStudy(design, seed: 1, conceptEffect: 4).report(studyText: "# Written by the Python package")
+    #expect(python.firstScreen.command(with: StudyPaths()) == "heatsweep run STUDY --output DIRECTORY --ignore CUES")
   }
 
   @Test func `followed concept stays on the first screen after an external test`() {

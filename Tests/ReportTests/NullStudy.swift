@@ -89,7 +89,9 @@ struct NullStudy {
     }
   }
 
-  var report: StudyReport {
+  var report: StudyReport { report(studyText: "") }
+
+  func report(studyText: String) -> StudyReport {
     let folds = (0..<(design.foldCount ?? 1)).map { fold in list(images.filter { $0.part == fold }) }
     let others = images.filter { $0.part == nil }
     var stored = ExternalTest.Predictions(images: list(others), trueClasses: others.map(\.classIndex))
@@ -97,7 +99,7 @@ struct NullStudy {
     var test = ExternalTest(name: "hospital", dataset: ExternalDataset(path: "hospital"))
     test.add(stored, of: study.experiments[0], records: records)
     return StudyReport(
-      study: study, studyText: "", records: records,
+      study: study, studyText: studyText, records: records,
       datasets: study.experiments.map { record(of: $0, folds: folds) },
       externalTests: others.isEmpty ? [] : [test],
       versions: SyntheticStudy.versions, expectsMoreResults: true)

@@ -55,7 +55,7 @@ struct MasksCommand: ParsableCommand {
   func run() throws {
     Threads.setCount(AvailableCores.count)
     let session = MaskSession(
-      study: study.source, experiment: experiment, subject: irrelevant ? .irrelevant : .object, side: size,
+      study: study.source.original, experiment: experiment, subject: irrelevant ? .irrelevant : .object, side: size,
       cache: cache.settings, device: device.request, command: commandLine)
     writeOutput(try session.run(output: output, editorAddress: web.map { try WebAddress($0) }))
   }

@@ -24,6 +24,7 @@ struct RootCommand: ParsableCommand {
     subcommands: [
       HostAgentCommand.self, BundleCommand.self, SlurmCoordinatorCommand.self, PodCommand.self, ProbeCommand.self,
       WatchdogCommand.self, DescribeCommand.self, LocateReportCommand.self, PredictorCommand.self, GPUsCommand.self,
+      IgnoringArmsCommand.self,
     ],
     groupedSubcommands: [
       CommandGroup(

@@ -183,11 +183,18 @@ extension StudyDirectory {
 }
 
 extension StudyPaths {
-  /// Creates the paths of an output directory and of the study file that was last run in it.
+  /// Creates the paths of an output directory and of its study file, unless that stands for a dictionary of Python.
   package init(in directory: URL) {
+    let file = Self.studyFile(in: directory)
+    let isInput = file?.contains(/inputs\/\w{16}\/study\/study\.yaml$/) == true
+    self.init(directory: directory.relativePath, studyFile: isInput ? nil : file)
+  }
+
+  /// Returns the path of the study file that was last run in an output directory.
+  package static func studyFile(in directory: URL) -> String? {
     let file = try? String(contentsOf: OutputEntry.studyFilePath.url(in: directory), encoding: .utf8)
     let parent = directory.standardizedFileURL.deletingLastPathComponent()
     let path = file.map { URL(filePath: $0, relativeTo: parent).standardizedFileURL.path }
-    self.init(directory: directory.relativePath, studyFile: path.map(URL.currentDirectory().abbreviating))
+    return path.map(URL.currentDirectory().abbreviating)
   }
 }

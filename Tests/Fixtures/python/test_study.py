@@ -6,6 +6,7 @@ import io
 import os
 import pathlib
 import pickle
+import re
 import signal
 import subprocess
 import unittest
@@ -276,11 +277,43 @@ class StudyTests(unittest.TestCase):
             "run: heatsweep run BUSI --output 'STUDY'": 'run: heatsweep.run("BUSI", output="STUDY")',
             "run: heatsweep run 2024 --output DIRECTORY": 'run: heatsweep.run("2024", output=DIRECTORY)',
             "run: heatsweep check 'a, )'\\''s'": """run: heatsweep.check("a, )'s")""",
+            "run: heatsweep run FOLDER": "run: heatsweep.run(FOLDER, output=NEW_DIRECTORY)",
+            "run: heatsweep test results FOLDER": 'run: heatsweep.load("results").test(FOLDER)',
             "run: heatsweep masks a --output b; or set --output": "run: heatsweep masks a --output b; or set `output`",
             "`plastimatch --input IN`, in a--workers.png": "`plastimatch --input IN`, in a--workers.png",
         }
         for message, expected in cases.items():
             self.assertEqual(Wording("run")(message), expected)
+
+    def test_check_names_the_network_and_its_weights(self):
+        text = heatsweep.check(study(DATA)).text
+        self.assertIn("Network: layers from random weights", text)
+        self.assertIn("facebook/dinov2-small", text)
+
+    def test_next_step_names_the_dictionary_and_works_as_printed(self):
+        global noise
+        # Without a signal, the step is to check the images or to change a setting, and so needs the study.
+        noise = study(DATA | {"images": np.random.default_rng(0).integers(0, 255, IMAGES.shape, np.uint8)})
+        running = heatsweep.start(noise, "noise", workers=1)
+        page = running.wait(verbose=False)._repr_html_()
+        [call] = re.findall(r"heatsweep\.\w+\(noise\b.*\)", running.messages.rpartition("Next, ")[2])
+        self.assertRegex(page, r"<code>heatsweep\.\w+\(noise\b")
+        self.assertNotIn("inputs/", running.messages + pathlib.Path("noise/report.html").read_text())
+        self.assertIsInstance(eval(call), (heatsweep.Check, heatsweep.Study))
+
+    def test_ignore_adds_arms_to_a_dictionary_and_keeps_the_earlier_ones(self):
+        sites = study(DATA | {"table": TABLE.assign(site=["x"] * 24 + ["y"] * 24)})
+        heatsweep.run(sites, "ignoring", workers=1, ignore="framing")
+        later = heatsweep.run(sites, "ignoring", ignore=["framing", "site"])
+        self.assertEqual(later.results.arm.nunique(), 3)
+        self.assertRegex(later.best.arm, "^ignore_framing_site")
+        self.assertEqual(heatsweep.run(sites, "ignoring").best.arm, later.best.arm)
+        self.assertEqual(heatsweep.run(sites, "ignoring", ignore="framing").best.arm, "ignore_framing")
+        self.assertEqual(heatsweep.run(sites, "ignoring", ignore="none").best.arm, "a")
+        self.assertEqual(sites["arms"], [{"name": "a"}])
+        for ignore, message in ("border", "has masks"), (99, "expected concepts from 1 to"):
+            with self.assertRaisesRegex((heatsweep.Error, ValueError), message):
+                heatsweep.run(sites, "ignoring", ignore=ignore)
 
     def test_cues_have_a_row_per_arm_and_cue(self):
         self.assertIn("framing", list(results.cues.cue))

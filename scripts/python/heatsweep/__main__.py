@@ -4,7 +4,7 @@ import os
 import signal
 import sys
 
-from ._program import BUNDLED_PROGRAM
+from ._program import BUNDLED_PROGRAM, environment
 
 PROGRAM = str(BUNDLED_PROGRAM)
 SCRIPTS = BUNDLED_PROGRAM.parent / "scripts"
@@ -14,7 +14,7 @@ def main() -> None:
     # Python ignores these signals, and programs that it starts would do the same.
     for name in (signal.SIGPIPE, signal.SIGXFSZ):
         signal.signal(name, signal.SIG_DFL)
-    os.execv(PROGRAM, sys.argv)
+    os.execve(PROGRAM, sys.argv, environment())
 
 
 def run_script(name: str) -> None:

@@ -6,13 +6,15 @@ import dataclasses
 import html
 import pathlib
 import tempfile
+from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
 
 from ._commands import command
 from ._frames import read_frame
+from ._ignore import with_ignoring_arms
 from ._inputs import Inputs
 from ._program import PathLike
-from ._study_file import StudySource, study_path
+from ._study_file import StudySource, study_expression, study_path
 from ._wording import Wording
 
 if TYPE_CHECKING:
@@ -29,7 +31,10 @@ def check(study: StudySource, output: PathLike | None = None, **options: Any) ->
     Raises `Error` if the study or its dataset has a mistake, or if `output` has the results of a study.
     """
     wording = Wording("check", options)
+    wording.study = study_expression(study)
     with tempfile.TemporaryDirectory() as folder:
+        if isinstance(study, Mapping):
+            study = with_ignoring_arms(study, options.pop("ignore", None), folder)
         path = study_path(study, Inputs(pathlib.Path(folder)), wording)
         printed = command(wording, {**options, "output": output}, path)
     page = pathlib.Path(printed.rpartition("\nreport: ")[2].removesuffix("\n")).absolute()

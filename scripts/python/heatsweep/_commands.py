@@ -11,7 +11,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from ._packages import is_notebook
-from ._program import PathLike, option_arguments, program
+from ._program import PathLike, environment, option_arguments, program
 from ._wording import Wording
 
 # The exit code of the program for each way in which a study ends. A negative one is a signal.
@@ -58,7 +58,8 @@ def command(wording: Wording, options: Mapping[str, Any], *paths: PathLike) -> s
     # A file instead of a second pipe, which would block the program when it is full.
     with tempfile.TemporaryFile("w+", encoding="utf-8") as output:
         with subprocess.Popen(
-            arguments, stdin=subprocess.DEVNULL, stdout=output, stderr=subprocess.PIPE, encoding="utf-8"
+            arguments, stdin=subprocess.DEVNULL, stdout=output, stderr=subprocess.PIPE, encoding="utf-8",
+            env=environment(),
         ) as process:
             try:
                 error = relay(process.stderr or [], wording, set())

@@ -6,6 +6,7 @@ import os
 import pathlib
 import shlex
 import shutil
+import sys
 from collections.abc import Iterator, Mapping
 from typing import Any, Union
 
@@ -19,6 +20,11 @@ def program() -> str:
     if path is None:
         raise FileNotFoundError("heatsweep is not on the PATH; install it with scripts/install, or install the wheel")
     return os.fspath(path)
+
+
+def environment() -> dict[str, str]:
+    """The variables with which the program finds heatsweep-export-model, even if this environment is not activated."""
+    return {**os.environ, "PATH": os.pathsep.join([*os.get_exec_path(), os.path.dirname(sys.executable)])}
 
 
 def option_name(argument: str) -> str:

@@ -14,11 +14,12 @@ from collections.abc import Mapping
 from typing import Any
 
 from ._commands import EXIT_CODES, Error, state_after, status
+from ._ignore import with_ignoring_arms
 from ._inputs import Inputs
-from ._program import PathLike, option_arguments, program
+from ._program import PathLike, environment, option_arguments, program
 from ._progress import Progress
 from ._study import Study
-from ._study_file import StudySource, study_path
+from ._study_file import StudySource, study_expression, study_path
 from ._wording import Wording
 
 # The seconds between two questions to a cluster, whose controller serves all its users.
@@ -72,6 +73,10 @@ class Run:
         self.directory = pathlib.Path(directory).absolute()
         executable = program()
         self._wording = Wording("run", options)
+        self._wording.study = study_expression(study)
+        if isinstance(study, Mapping):
+            options = dict(options)
+            study = with_ignoring_arms(study, options.pop("ignore", None), self.directory)
         path = study_path(study, Inputs(self.directory), self._wording)
         arguments = [executable, "run", f"./{path}" if path.startswith("-") else path]
         arguments += option_arguments({**options, "output": output})
@@ -81,7 +86,8 @@ class Run:
         weakref.finalize(self, self._log.close)
         self._shown_length = 0
         self._process = subprocess.Popen(
-            arguments, stdin=subprocess.DEVNULL, stdout=self._log, stderr=self._log, start_new_session=True)
+            arguments, stdin=subprocess.DEVNULL, stdout=self._log, stderr=self._log, start_new_session=True,
+            env=environment())
 
     def __repr__(self) -> str:
         return f"Run({os.fspath(self.directory)!r}): {self.state}"
@@ -131,7 +137,7 @@ class Run:
         if self._process.returncode != 0:
             raise Error(self._failure(), self._process.returncode)
         progress.fold()
-        return Study(self.directory)
+        return Study(self.directory, self._wording.study)
 
     def stop(self) -> None:
         """Stops the study as Ctrl-C does, and waits until its workers have saved their checkpoints."""

@@ -39,8 +39,9 @@ class Study:
     A column has the same type in all data frames. Names, such as those of classes and patients, are always text.
     """
 
-    def __init__(self, directory: PathLike) -> None:
+    def __init__(self, directory: PathLike, _source: str = "STUDY") -> None:
         self.directory = pathlib.Path(directory)
+        self._source = _source
         self._scratch: pathlib.Path | None = None
         self._predictor = Predictor()
         if not any((self.directory / name).exists() for name in ("results.csv", "study.sqlite")):
@@ -64,7 +65,7 @@ class Study:
         try:
             has_finding = "verdict" in status(self.directory)
             path = os.fspath(self.directory).removeprefix(os.getcwd() + os.sep)
-            return first_screen_html(self.summary, path) if has_finding else None
+            return first_screen_html(self.summary, path, self._source) if has_finding else None
         except (Error, FileNotFoundError):
             return None
 

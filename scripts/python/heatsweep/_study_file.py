@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import inspect
 import os
 import pathlib
 import re
@@ -13,10 +14,13 @@ from ._inputs import Inputs
 from ._packages import is_data_frame, is_instance
 from ._program import PathLike
 from ._table import Table, cell_text
-from ._wording import Wording
+from ._wording import Wording, literal, quoted
 from ._yaml import yaml_text
 
 StudySource = Union[PathLike, Mapping[str, Any]]
+
+# By this line, the program knows that its user has a dictionary, and no study file.
+HEADING = "# Written by the Python package for a dictionary.\n"
 
 # The fields of a dataset whose texts are always paths.
 PATH_FIELDS = {"acdc", "annotations", "counterexamples", "folder", "mask_table", "npy", "npz", "root", "split", "table"}
@@ -34,6 +38,19 @@ def study_path(study: StudySource, inputs: Inputs, wording: Wording) -> str:
     return StudyFile(inputs, wording).write(study)
 
 
+def study_expression(study: StudySource) -> str:
+    """The Python by which the caller names a study: a dictionary's variable, a file's path, or else a placeholder."""
+    if isinstance(study, (str, os.PathLike)):
+        return literal(quoted(os.fspath(study))) if os.path.isfile(study) else "STUDY"
+    frame = inspect.currentframe()
+    while frame and frame.f_globals.get("__package__") == __package__:
+        frame = frame.f_back
+    # Reading the local variables would keep their values alive, and with them the models of a `Study`.
+    variables = dict(frame.f_globals) if frame else {}
+    # A notebook also keeps the values of its cells in variables such as `_3`.
+    return next((name for name, value in variables.items() if value is study and not name.startswith("_")), "STUDY")
+
+
 class StudyFile:
     """Writes a dictionary, whose paths are relative to the working directory, as a study file in another folder.
 
@@ -45,7 +62,7 @@ class StudyFile:
         self._wording = wording
 
     def write(self, study: Mapping[str, Any]) -> str:
-        text = yaml_text(self._value(study, "", ""))
+        text = HEADING + yaml_text(self._value(study, "", ""))
         folder, _ = self._inputs.add("study", lambda draft: (draft / "study.yaml").write_text(text, encoding="utf-8"))
         self._wording.names[os.fspath(folder / "study.yaml")] = "study"
         return os.fspath(folder / "study.yaml")

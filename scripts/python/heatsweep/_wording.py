@@ -59,12 +59,14 @@ class Wording:
     command    the name of the command
     given      the keyword arguments of the user, which may be misspelled
     arguments  the Python for options that the function does not pass on as they are, such as {"--output": "path"}
+    study      the Python for the placeholder STUDY, such as the variable of a dictionary
     names      the names of the values that were written to files, by the paths of these files
     rows       for the files that are tables, the position of the row that begins in each line
     """
 
     def __init__(self, command: str, given: Iterable[str] = (), arguments: Mapping[str, str] = {}) -> None:
         self.command = command
+        self.study = "STUDY"
         self.names: dict[str, str] = {}
         self.rows: dict[str, dict[int, int]] = {}
         self._given = set(map(option_name, given))
@@ -98,15 +100,20 @@ class Wording:
         words = iter(WORD.findall(match["words"]))
         for word in words:
             if not word.startswith("-"):
-                positional.append(self.names.get(unquoted(word)) or literal(word, may_be_number=False))
+                is_study = word == "STUDY" or self.names.get(unquoted(word)) == "study"
+                name = self.study if is_study else self.names.get(unquoted(word))
+                positional.append(name or literal(word, may_be_number=False))
             elif word in options_of(command):
                 value = literal(next(words, "")) if options_of(command)[word] else True
                 keywords.append(f"{argument_name(word)}={value}")
             else:
                 return None
         # More words than the command takes are part of the sentence, and its arguments cannot be told from them.
-        if len(positional) != (2 if command == "predict" else 1) or (command == "status" and keywords):
+        if len(positional) != (2 if command in ("predict", "test") else 1) or (command == "status" and keywords):
             return None
+        # Unlike the command, the function has no default for the output directory.
+        if command == "run" and positional == ["FOLDER"] and "--output" not in match["words"]:
+            keywords.append("output=NEW_DIRECTORY")
         rest = ", ".join(positional[1:] + keywords)
         call = (CALLS[command] if rest else CALLS[command].replace(", {})", ")")).format(positional[0], rest)
         return match["open"] + call + match["close"]

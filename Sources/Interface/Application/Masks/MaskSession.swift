@@ -148,16 +148,21 @@ package struct MaskSession {
     // With masks, the region is no longer the center, so that a stated one is an error, and an arm's name misleads.
     let region = job.experiment.source.customDataset?.statedRegion == nil ? "" : "remove `region`, "
     let renaming = job.experiment.arms.contains { $0.name == "center" } ? "rename the arm `center`, " : ""
-    let edit = "set \(fields) in `data` of \(job.studyFile.name)\(replaced), \(region)\(renaming)and "
+    let isFromPython = StudyFile.isFromPython(job.studyFile.text)
+    let study = isFromPython ? "your dictionary" : job.studyFile.name
+    let edit = "set \(fields) in `data` of \(study)\(replaced), \(region)\(renaming)and "
     // The results without these masks stay in their directory.
     let output = StudyDirectory.defaultName(study: "\(job.studyFile.outline.name)-masks")
+    let run =
+      isFromPython
+      ? "heatsweep.run(STUDY, output=\"\(output)\")" : "heatsweep run \(source.path.shellWord) --output \(output)"
     let doubt = isGuess ? "They show the most salient object, which in scans is rarely the organ. " : ""
     return """
       masks of \(nonEmptyCount) of \(job.images.imageCount.counted("image")): \
       \(job.directory.appending(path: subject.folderName).relativePath)
       Look at some of them: \(job.directory.appending(path: "masks.html").path)
       \(doubt)If they are wrong, correct them with a few clicks: \(commandWithEditor)
-      To train with them, \(needsEdit ? edit : "")run: heatsweep run \(source.path.shellWord) --output \(output)
+      To train with them, \(needsEdit ? edit : "")run: \(run)
       """
   }
 }

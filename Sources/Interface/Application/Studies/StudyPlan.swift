@@ -51,7 +51,7 @@ struct StudyPlan {
       \(study.subset == nil ? "" : " for the full study")
       """
     let memoryLine = "Memory on the CPU: \(note ?? "about \(memory.withCPU.formattedBytes) per worker")"
-    var lines = [heading, memoryLine] + study.foldNotes + searchNotes
+    var lines = [heading, memoryLine] + networkLines + study.foldNotes + searchNotes
     if trials.contains(where: { !$0.settings.rungs.isEmpty }) {
       lines.append("These figures are without pruning, which usually saves more than half of the time.")
     }
@@ -61,6 +61,19 @@ struct StudyPlan {
       lines += ["", "warning: \(warning)"]
     }
     return lines
+  }
+
+  /// The networks and their initial weights, since a study that names none trains a small one from random weights.
+  private var networkLines: [String] {
+    let settings = study.experiments.flatMap(\.alternatives)
+    let networks = settings.map { "\($0.model.name) from \($0.isPretrained ? "pretrained" : "random") weights" }
+    let lacksWeights = !settings.contains(where: \.isPretrained)
+    let hasOwnImages = study.experiments.contains { $0.source.customDataset != nil }
+    let advice = """
+      For the pretrained network that a folder of images gets, set `model` to facebook/dinov2-small, \
+      `trainable_layers` to head, and `size` in `data` to [224, 224].
+      """
+    return ["Network: \(networks.uniqued().joined(separator: "; "))"] + (lacksWeights && hasOwnImages ? [advice] : [])
   }
 
   /// A sentence for each search that names its metric.

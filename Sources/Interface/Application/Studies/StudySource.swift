@@ -6,6 +6,7 @@ import Files
 import Foundation
 import Images
 import Logging
+import Report
 import Studies
 import StudyRuns
 import Terminal
@@ -26,6 +27,12 @@ package struct StudySource {
   private var url: URL { URL(filePath: path) }
 
   package var isOutputDirectory: Bool { StudyDirectory.containsStudy(url) }
+
+  /// For an output directory, the study file that was last run in it; otherwise this source.
+  package var original: StudySource {
+    let file = isOutputDirectory ? StudyPaths.studyFile(in: url) : nil
+    return StudySource(path: file ?? path, skipsDamagedFiles: skipsDamagedFiles)
+  }
 
   /// Whether the path is any other directory, in which images are then looked for.
   package var isFolderOfImages: Bool { PathKind(of: path) == .directory && !isOutputDirectory }

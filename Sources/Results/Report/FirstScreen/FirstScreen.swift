@@ -27,7 +27,7 @@ package struct FirstScreen: Codable, Sendable, Equatable {
     warnings =
       all.prefix(Self.maxWarningCount).map(\.text)
       + (restCount > 0 ? ["The report has \(restCount.counted("more warning"))."] : [])
-    let step = conclusion.nextStep.text(for: task, in: study, folderCommand: StudyFileChecksum.command(writing: text))
+    let step = conclusion.nextStep.text(for: task, in: study, fileText: text)
     nextStep = "Next, \(step.purpose):"
     command = step.command
   }

@@ -4,17 +4,20 @@ import Studies
 
 extension NextStep {
   /// Returns the purpose of the step as a phrase, and its command.
-  /// - Parameter folderCommand: the command that writes the study file; `nil` if the file is the user's.
-  func text(for task: TaskAnalysis, in study: Study, folderCommand: String?) -> (purpose: String, command: String) {
-    let folderCommand = folderCommand.map(StudyPaths.literal)
-    let run = "heatsweep run STUDY --output DIRECTORY"
-    let runAgain = "heatsweep run STUDY --output NEW_DIRECTORY"
+  /// - Parameter fileText: the text of the study file, which tells whether a command, Python or the user wrote it.
+  func text(for task: TaskAnalysis, in study: Study, fileText: String) -> (purpose: String, command: String) {
+    let isFromPython = StudyFile.isFromPython(fileText)
+    let folderCommand =
+      isFromPython ? "heatsweep run STUDY" : StudyFileChecksum.command(writing: fileText).map(StudyPaths.literal)
     let skipping = task.source.customDataset?.settings.skipsDamagedFiles == true ? " --skip-damaged" : ""
+    let run = "heatsweep run STUDY\(skipping) --output DIRECTORY"
+    let runAgain = "heatsweep run STUDY\(skipping) --output NEW_DIRECTORY"
     switch self {
     case .resume: return ("unless the study is running, resume it", "heatsweep run DIRECTORY")
     case .retry: return ("run the failed trials again", "heatsweep run DIRECTORY --retry-failed")
     case .completeTests: return ("unless the study is running, add the missing tests", "heatsweep run DIRECTORY")
-    case .checkImages: return ("look at the images, labels and splits as the models see them", "heatsweep check STUDY")
+    case .checkImages:
+      return ("look at the images, labels and splits as the models see them", "heatsweep check STUDY\(skipping)")
     case .changeSettings(let suspects):
       let changes = suspects.map(\.advice).joined(separator: "; ")
       return ("if `heatsweep check` shows the right images and labels, try to \(changes)", runAgain)
@@ -32,12 +35,14 @@ extension NextStep {
       ]
       return (purpose, ([folderCommand + skipping] + options).compactMap(\.self).joined(separator: " "))
     case .makeMasks:
-      return ("click on the organ or object, to test all that lies outside it", "heatsweep masks STUDY --web 8080")
+      let source = isFromPython ? "DIRECTORY" : "STUDY"
+      return ("click on the organ or object, to test all that lies outside it", "heatsweep masks \(source) --web 8080")
     case .addCounterexamples:
       // `--counterexamples` takes a folder per class, which cannot represent several labels. Multi-label datasets get
       // their counterexamples added to the dataset itself.
       let purpose = "train with ten or more images per class from that source"
       guard task.source.label == nil else { return (purpose, runAgain) }
+      if isFromPython { return ("\(purpose), as `counterexamples` in `data`", runAgain) }
       return ("\(purpose) (`counterexamples` in a study file)", "heatsweep run FOLDER --counterexamples IMAGES")
     case .trainMoreModels(let field, let count):
       if study.namesConcepts, study.subset?.imagesPerSplit != nil {

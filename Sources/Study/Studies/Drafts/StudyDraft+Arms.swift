@@ -87,7 +87,11 @@ extension StudyDraft.Options {
     let experiment = stored?.experiments.first
     let arms = experiment?.arms ?? []
     var options = self
-    options.ignored = (arms.compactMap { $0.ignored.flatMap { Ignored($0.names) } } + ignored).uniqued(by: \.names)
+    // A study from Python may also have such arms under names of the user.
+    let earlier = arms.compactMap { arm in
+      arm.ignored.flatMap { Ignored($0.names) }.flatMap { $0.armName == arm.baseName ? $0 : nil }
+    }
+    options.ignored = (earlier + ignored).uniqued(by: \.names)
     options.ignoresBorder = ignoresBorder || arms.contains { $0.name == Self.centerName && $0.seesOnlyCenter }
     let retired = experiment?.retiredArms ?? []
     // The center is only a guess, which replaces no named concepts unless the user returns to it.
@@ -123,7 +127,7 @@ extension StudyDraft.Options {
 
 extension Ignored {
   /// The names of columns can be long and have any characters, so that a hash keeps different lists apart.
-  fileprivate var armName: String {
+  package var armName: String {
     let name = (["ignore"] + names).joined(separator: "_")
     let valid = String(DocumentField.validName(for: name).prefix(40))
     return valid == name && (columns.isEmpty || names.count == 1)

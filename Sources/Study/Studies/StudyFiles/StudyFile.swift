@@ -34,6 +34,9 @@ package struct StudyFile {
     var storedStudy: Study?
   }
 
+  /// Returns whether the Python package has written a study file for a dictionary. Its user knows no such file.
+  package static func isFromPython(_ text: String) -> Bool { text.hasPrefix("# Written by the Python package") }
+
   /// Parses the text of a study file.
   /// - Throws: `DocumentError` with the line and the field.
   package init(text: String, name: String, directory: URL = URL(filePath: ".")) throws {

@@ -1,0 +1,39 @@
+import ArgumentParser
+import Files
+import Foundation
+import Logging
+import Studies
+import StudyRuns
+import Terminal
+
+/// `heatsweep ignoring-arms`: prints as JSON what the Python package adds to a dictionary, so that `ignore` works as it
+/// does for a folder.
+struct IgnoringArmsCommand: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "ignoring-arms", abstract: "Print the arms of this and earlier --ignore.", shouldDisplay: false)
+
+  private struct Answer: Encodable {
+    let arms: [Arm]
+    let border: Bool
+    let retired: [String]
+  }
+
+  private struct Arm: Encodable {
+    let name: String
+    let ignore: [String]
+  }
+
+  @Argument var output: String
+
+  @OptionGroup var folder: FolderOptions
+
+  func run() throws {
+    let stored = StudyRun.storedStudy(in: URL(filePath: output))
+    let options = folder.options.keepingArms(of: stored)
+    let answer = Answer(
+      arms: options.ignored.map { Arm(name: $0.armName, ignore: $0.names) }, border: options.ignoresBorder,
+      retired: options.retiredArms ?? [])
+    if let note = folder.options.note(after: stored) { Logger.console.notice("\(note)") }
+    writeOutput(String(decoding: try JSONEncoder.stable.encode(answer), as: UTF8.self))
+  }
+}
