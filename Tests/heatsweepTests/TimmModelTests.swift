@@ -53,7 +53,7 @@ extension EndToEndTests {
       try succeed(start("fetch", Self.name, "--from", folder.path, machine: "there"))
       try FileManager.default.removeItem(at: folder)
       try succeed(start("run", "output", "--retry", "0", "--workers", "1", machine: "there"))
-      #expect(try sandbox.rows("output/results.csv").map { $0["state"] } == ["done"])
+      #expect(try sandbox.rows("output/results.csv").map { [$0["state"], $0["attempts"]] } == [["done", "2"]])
       #expect(sandbox.text("calls") == "timm:tiny_net.tag\n")
     }
 
