@@ -7,7 +7,7 @@ import TrialTestKit
 @Suite struct ArmDefaultTests {
   private static let frozen = """
     model: {layers: [conv 3x3x8, pool, global average, dense 4]}
-    weights: start.safetensors
+    weights: small.safetensors
     trainable_layers: head
     """
 

@@ -8,7 +8,7 @@ import Testing
   /// For each setting, fields with which it has its default, and another value of it.
   private static let examples: [String: (context: String, value: String)] = [
     "model": ("", "resnet18"), "target_layers": ("", "conv4"),
-    "weights": ("epochs: 2\nbatch_size: 8\nlearning_rate: 0.1", "w.safetensors"), "preprocessing": ("", "unit"),
+    "weights": ("epochs: 2\nbatch_size: 8\nlearning_rate: 0.1", "compact.safetensors"), "preprocessing": ("", "unit"),
     "augmentation": ("", "{shift: 0.1}"), "classification_loss": ("", "mse"), "class_weights": ("", "balanced"),
     "label_smoothing": ("", "0.1"), "mitigation": ("", "paper"), "trainable_layers": ("", "head"),
     "last_layer_init": ("", "uniform"), "batch_norm": ("", "frozen"), "global_pool": ("model: dinov2_small", "token"),

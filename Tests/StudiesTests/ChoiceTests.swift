@@ -1,5 +1,6 @@
 import Documents
 import Foundation
+import Mitigations
 import Search
 import Studies
 import StudyTestKit
@@ -22,18 +23,16 @@ struct ChoiceTests {
 
   private static let head = """
     model: {layers: [conv 3x3x8, pool, global average, dense 4]}
-    weights: w.safetensors
+    weights: small.safetensors
     trainable_layers: head
     """
 
-  @Test(arguments: ["recommended, [recommended, group_adjustment]", "[recommended, group_adjustment], recommended"])
-  func `arm that may adjust for groups is not recommended`(choices: String) throws {
-    let text = """
-      name: s
-      mitigation: {choice: [\(choices)]}
-      experiments: [{name: e, data: {folder: photos}, arms: [{name: a}]}]
-      """
-    #expect(try !StudyFile.parse(text: text, name: "s.yaml").experiments[0].arms[0].isAlwaysRecommended)
+  @Test(arguments: [0, 1]) func `arm that may adjust for groups is not recommended`(index: Int) throws {
+    var arm = try study("mitigation: recommended").experiments[0].arms[0]
+    arm.alternatives.append(arm.settings)
+    #expect(arm.isAlwaysRecommended)
+    arm.alternatives[index].mitigations.append(MitigationSettings(.groupAdjustment))
+    #expect(!arm.isAlwaysRecommended)
   }
 
   /// Returns a study that was stored as JSON, in which a text is replaced.
@@ -65,7 +64,7 @@ struct ChoiceTests {
   @Test(arguments: [
     ("optimizer", ["adam", "adamw", "sgd"]), ("model", ["compact", "resnet18"]), ("batch_size", ["16", "4"]),
     ("mitigation", ["none", "{type: energy, weight: 2}", "[paper, background_exchange]"]),
-    ("weights", ["none", "w.safetensors"]), ("augmentation", ["none", "{flip: [horizontal, vertical]}"]),
+    ("weights", ["none", "compact.safetensors"]), ("augmentation", ["none", "{flip: [horizontal, vertical]}"]),
     ("lr_schedule", ["constant", "{decay: cosine}"]), ("patience", ["none", "2"]), ("keep", ["best", "last"]),
     ("class_weights", ["none", "[1, 2, 3, 4]"]), ("target_layers", ["conv4", "[conv4, conv5]"]),
     ("learning_rate", ["0.1", "1e-3"]),
@@ -171,12 +170,8 @@ struct ChoiceTests {
 
   @Test func `each pretrained network of a search has its own weights`() throws {
     let names = ["timm/resnet18.a1_in1k", "timm/resnet50.a1_in1k", "facebook/dinov2-small"]
-    let text = """
-      name: s
-      arms: [{name: a, model: {choice: [\(names.joined(separator: ", "))]}}]
-      experiments: [{name: e, data: {folder: photos}}]
-      """
-    let arms = try StudyFile.parse(text: text, name: "s.yaml").experiments[0].alternatives
-    #expect(arms.map(\.model.name) == ["resnet18", "resnet50", "dinov2_small"] && arms.map(\.weights?.path) == names)
+    let arms = try study("model: {choice: [\(names.joined(separator: ", "))]}").experiments[0].alternatives
+    #expect(arms.map(\.model.name) == ["resnet18", "resnet50", "dinov2_small"])
+    #expect(zip(arms, names).allSatisfy { $0.weights?.path.contains($1) == true })
   }
 }

@@ -59,8 +59,8 @@ import TrialTestKit
       .filter { $0.pathExtension == "yaml" }
     #expect(files.count >= 7)
     for file in files {
-      let study = try StudyFile.parse(text: String(contentsOf: file, encoding: .utf8), name: file.lastPathComponent)
-      #expect(study.question?.hasSuffix("?") == true, "\(file.lastPathComponent)")
+      let question = try StudyFile(path: file.path).root.node.fields?.first { $0.name.text == "question" }
+      #expect(question?.value.text?.hasSuffix("?") == true, "\(file.lastPathComponent)")
     }
   }
 
@@ -71,7 +71,7 @@ import TrialTestKit
     texts += try DocumentationPage.all().flatMap { $0.code(in: "yaml") }.filter { $0.lines.contains("experiments:") }
       .map(\.text)
     for text in texts {
-      let study = try StudyFile.parse(text: text, name: "study.yaml")
+      let study = try StudyFile.parse(withHeartsInPlaceOfData: text)
       for arm in study.experiments.flatMap(\.arms) {
         let type =
           arm.settings.mitigations.first.map { $0.type.formula == nil ? $0.type.name : "formula" } ?? "baseline"
@@ -89,7 +89,7 @@ import TrialTestKit
     #expect(study.experiments.map(\.source.syntheticDataset) == [.size, .tag])
     for experiment in study.experiments {
       #expect(experiment.arms[0].settings.model == .vgg16)
-      #expect(experiment.arms[0].settings.weights?.path == "timm/vgg16.tv_in1k")
+      #expect(experiment.arms[0].settings.weights?.title == "vgg16.tv_in1k")
       #expect(experiment.images == ImageCounts(training: 10_000, validation: 3000, test: 300))
       #expect(experiment.minValidationAccuracy == 0.95)
       #expect(experiment.arms.allSatisfy { $0.settings.optimizer == .adam })
