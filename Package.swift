@@ -300,9 +300,8 @@ let tests: [Target] = [
   .target(
     name: "StudyTestKit",
     dependencies: [
-      "Attribution", "Autodiff", "DatasetSources", "Datasets", "Demos", "Evaluation", "Images", "Kernels",
-      "Mitigations", "Networks",
-      "Randomness", "Search", "Statistics", "Studies", "TrialResults",
+      "Attribution", "Autodiff", "DatasetSources", "Datasets", "Demos", "Documents", "Evaluation", "Images", "Kernels",
+      "Mitigations", "Networks", "Randomness", "Search", "Statistics", "Studies", "TrialResults",
     ],
     path: "Tests/StudyTestKit"),
   .target(

@@ -1,4 +1,5 @@
 import Attribution
+import Documents
 import Foundation
 import Mitigations
 import Networks
@@ -70,15 +71,21 @@ import TrialTestKit
     var texts = try files.filter { $0.pathExtension == "yaml" }.map { try String(contentsOf: $0, encoding: .utf8) }
     texts += try DocumentationPage.all().flatMap { $0.code(in: "yaml") }.filter { $0.lines.contains("experiments:") }
       .map(\.text)
+    func field(_ name: String, of node: YAMLNode?) -> YAMLNode? { node?.fields?.first { $0.name.text == name }?.value }
+    var count = 0
     for text in texts {
-      let study = try StudyFile.parse(withHeartsInPlaceOfData: text)
-      for arm in study.experiments.flatMap(\.arms) {
+      let experiments = field("experiments", of: try StudyFile(text: text, name: "study.yaml").root.node)?.list ?? []
+      for arm in experiments.flatMap({ field("arms", of: $0)?.list ?? [] }) {
+        let mitigation = field("mitigation", of: arm).map { $0.list?.first ?? $0 }
         let type =
-          arm.settings.mitigations.first.map { $0.type.formula == nil ? $0.type.name : "formula" } ?? "baseline"
-        let isRecommended = !arm.settings.recommendation.isEmpty && ["recommended", "center"].contains(arm.name)
-        #expect(arm.name.hasPrefix(type) || isRecommended, "\(study.name)")
+          field("formula", of: mitigation) == nil
+          ? (field("type", of: mitigation) ?? mitigation)?.text ?? "baseline" : "formula"
+        let name = try #require(field("name", of: arm)?.text)
+        #expect(name.hasPrefix(type) || type == "recommended", "\(name)")
+        count += 1
       }
     }
+    #expect(count > 20)
   }
 
   /// Parses a study whose weights are not in the repository.

@@ -140,15 +140,19 @@ import Testing
     }
   }
 
+  private func writeCounterexamples(in directory: URL) throws {
+    for number in 0..<12 {
+      let path = "reversed/\(number % 2 == 0 ? "cat" : "dog")/\(number).png"
+      // Stripes of different widths.
+      try write(
+        (0..<120 * 160).map { $0 % 160 / (number + 5) % 2 == 0 ? 200 : 50 }, to: directory.appending(path: path))
+    }
+  }
+
   @Test func `last layer is trained on counterexamples`() throws {
     try withPhotos { directory in
       let photos = directory.appending(path: "photos")
-      for number in 0..<12 {
-        let path = "reversed/\(number % 2 == 0 ? "cat" : "dog")/\(number).png"
-        // Stripes of different widths.
-        try write(
-          (0..<120 * 160).map { $0 % 160 / (number + 5) % 2 == 0 ? 200 : 50 }, to: directory.appending(path: path))
-      }
+      try writeCounterexamples(in: directory)
       let options = StudyDraft.Options(model: "compact", counterexamples: "reversed")
       let draft = try StudyDraft(folder: photos, directory: directory, options: options)
       #expect(
@@ -227,6 +231,7 @@ import Testing
   @Test(arguments: [nil, 20], [nil, "reversed"])
   func `arms differ only in their mitigations, whatever the options`(epochs: Int?, counterexamples: String?) throws {
     try withPhotos { directory in
+      try writeCounterexamples(in: directory)
       let options = StudyDraft.Options(epochs: epochs, counterexamples: counterexamples)
       let draft = try StudyDraft(folder: directory.appending(path: "photos"), directory: directory, options: options)
       let text = draft.text.replacing("# - {name: ", with: "- {name: ")

@@ -62,17 +62,6 @@ import TrialTestKit
     #expect(failure("model: {layers: [conv 5x5, dense 4]}").contains("layer `conv 5x5`: expected `conv 3x3x16`"))
   }
 
-  @Test func `layers are not checked against a size before the images are read`() throws {
-    func parse(_ layers: String) throws -> StudyFile {
-      let experiments = "experiments: [{name: e, data: {folder: photos}, arms: [{name: a}]}]"
-      return try StudyFile(text: "name: s\nmodel: {layers: [\(layers)]}\n\(experiments)", name: "study.yaml")
-    }
-
-    _ = try parse("conv 3x3x8, pool, pool, pool, pool, pool, dense 2")
-    let error = #expect(throws: (any Error).self) { try parse("conv 3x3x8, pool 32, dense two") }
-    #expect(error.map { "\($0)" }?.contains("layer `dense two`: expected") == true)
-  }
-
   @Test func `batch size must fit the smallest fold`() throws {
     let folder = try NoiseFolder()
     // The first fold trains on most of the 30 images of site b, and the second one on most of the 10 of site a.

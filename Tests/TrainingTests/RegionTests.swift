@@ -250,7 +250,8 @@ import TrialTestKit
       name: s
       model: timm/resnet18.a1_in1k
       mitigation: [second_pass, {type: cam_variance, weight: {low: 1, high: 16}}]
-      experiments: [{name: e, data: {folder: photos}, arms: [{name: a}]}]
+      images: {training: 32, validation: 8, test: 8}
+      experiments: [{name: e, scenario: tag, arms: [{name: a}]}]
       """
     #expect(try !StudyFile.parse(text: searching, name: "s.yaml").experiments[0].arms[0].isAlwaysRecommended)
     #expect(fineTuned.settings.mitigations[1].weight == 16 && fineTuned.settings.mitigationWeight == 16)

@@ -58,7 +58,7 @@ import Training
       name: layers
       images: {training: 32, validation: 16, test: 8}
       model: resnet18
-      weights: w.safetensors
+      weights: resnet18.safetensors
       trainable_layers: head
       optimizer: adamw
       augmentation: {flip: [horizontal]}

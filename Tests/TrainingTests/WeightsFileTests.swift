@@ -164,11 +164,6 @@ import TrialTestKit
     #expect(try load("none").experiments.map(\.arms[0].settings.weights) == [nil, nil])
   }
 
-  @Test func `no file is read without a directory`() throws {
-    let study = try StudyFile.parse(text: text("nowhere.safetensors"), name: "study.yaml")
-    #expect(study.experiments[0].arms[0].settings.weights == WeightsFile(path: "nowhere.safetensors", digest: "0"))
-  }
-
   @Test func `missing file is named`() {
     let advice = "for weights of the Hugging Face Hub, write a name such as timm/resnet18.a1_in1k"
     #expect(failure("sub/none.safetensors") == "no file at DIRECTORY/sub/none.safetensors; \(advice)")

@@ -226,7 +226,9 @@ extension EndToEndTests {
         release == .version3 ? ["decoy.yaml", "default-weights.yaml", "pretraining.yaml", "stamps.yaml"] : []
       for name in names where !withRemovedFeatures.contains(name) {
         let text = sandbox.text("studies/\(name)").replacing(": sigmoid_cross", with: ": normalized_sigmoid_cross")
-        _ = try StudyFile.parse(text: text, name: name)
+        // The fixture has no images, without which only the outline of a study can be read.
+        _ = try StudyFile(text: text, name: name)
+        if !text.contains("data:") { _ = try StudyFile.parse(text: text, name: name) }
       }
       #expect(try HostFile.parse(text: sandbox.text("hosts.yaml"), name: "hosts.yaml").count == 6)
     }

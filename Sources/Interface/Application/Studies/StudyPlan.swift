@@ -51,11 +51,7 @@ struct StudyPlan {
       \(study.subset == nil ? "" : " for the full study")
       """
     let memoryLine = "Memory on the CPU: \(note ?? "about \(memory.withCPU.formattedBytes) per worker")"
-<<<<<<< HEAD
-    var lines = [heading, memoryLine] + study.foldNotes + study.labelNetworkNotes + searchNotes
-=======
-    var lines = [heading, memoryLine] + networkLines + study.foldNotes + searchNotes
->>>>>>> 9da69b828762fb1eb7eb3e5d8eba6eceb30b66bb
+    var lines = [heading, memoryLine] + networkLines + study.labelNetworkNotes + study.foldNotes + searchNotes
     if trials.contains(where: { !$0.settings.rungs.isEmpty }) {
       lines.append("These figures are without pruning, which usually saves more than half of the time.")
     }

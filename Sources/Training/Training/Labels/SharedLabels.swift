@@ -94,7 +94,7 @@ extension Parameters {
 
   /// Returns the parameters of a shared network with only the outputs of one label.
   func ofLabel(_ index: Int, in network: Network) -> Parameters {
-    let outputs = 2 * index..<2 * index + 2
-    return replacing(values(of: namesWithAllOutputs(beside: network)).mapValues { $0.sliced(outputs) })
+    let shared = namesWithAllOutputs(beside: network)
+    return Parameters(named.map { ($0, shared.contains($0) ? $1.sliced(2 * index..<2 * index + 2) : $1) })
   }
 }

@@ -40,8 +40,10 @@ extension SharedNetwork {
   init(contentsOf url: URL, for trial: Trial, pretrained: PretrainedWeights?) throws {
     let model = try trial.model(contentsOf: url, pretrained: { pretrained })
     let file = try Safetensors(data: Safetensors.contents(of: url), name: url.path) { $0.hasPrefix(Self.prefix) }
-    let outputs = file.tensors.map { (String($0.name.dropFirst(Self.prefix.count)), $0.tensor) }
-    let parameters = model.branches[0].network.parameters.replacing(Dictionary(outputs) { first, _ in first })
+    let parameters = Parameters(
+      model.branches[0].network.parameters.named.map { name, own in
+        (name, file.tensors.first { $0.name == Self.prefix + name }?.tensor ?? own)
+      })
     let text = file.metadata[Self.metadataKey, default: ""]
     guard let history = try? JSONDecoder().decode(History.self, from: Data(text.utf8)),
       history.epochs.areResultsOfLabels(in: trial), history.epochs.count <= trial.settings.epochs,
