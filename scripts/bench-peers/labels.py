@@ -1,0 +1,143 @@
+#!/usr/bin/env python3
+"""Compares one network for 14 labels with a network per label, and with a script in PyTorch.
+
+    labels.py ODIR [shared] [one] [separate] [pytorch] [--heatsweep PROGRAM] [--seeds N]
+
+ODIR is a folder with `preprocessed_images` and `full.csv` of ODIR-5K (Peking University and Shanggong Medical
+Technology), and gets the results. The labels are the most frequent keywords of an eye. Prints the mean AUROC, and the
+CPU time of training and of `predict` on one core. Needs Pillow, PyTorch, timm and scikit-learn.
+"""
+
+import argparse
+import csv
+import json
+import os
+import random
+import re
+import statistics
+import subprocess
+from collections import Counter
+from pathlib import Path
+
+import numpy as np
+import torch
+from folders import stub_torchvision
+from PIL import Image
+from sklearn.metrics import roc_auc_score
+
+OPERATOR_NAMES = stub_torchvision()
+MODEL = "resnet18.a1_in1k"
+SIZE, EPOCHS, BATCH_SIZE, LEARNING_RATE, LABEL_COUNT = 96, 3, 32, 1e-3, 14
+Rows = list[dict[str, str]]
+
+
+def read_rows(file: Path) -> Rows:
+    with file.open(newline="", encoding="utf-8-sig") as table:
+        return list(csv.DictReader(table))
+
+
+def prepare(folder: Path) -> tuple[list[str], Rows]:
+    """Writes small images and their table, so that all programs get the same pixels and splits."""
+    (folder / "small").mkdir(exist_ok=True)
+    generator = random.Random(0)
+    eyes = []
+    for patient in read_rows(folder / "full.csv"):
+        split = generator.choices(["training", "validation", "test"], [55, 10, 35])[0]
+        for side in ["Left", "Right"]:
+            source = folder / "preprocessed_images" / patient[f"{side}-Fundus"]
+            if source.exists():
+                row = {"image": f"small/{source.stem}.png", "patient": patient["ID"], "split": split}
+                if not (folder / row["image"]).exists():
+                    Image.open(source).resize((SIZE, SIZE), Image.Resampling.LANCZOS).save(folder / row["image"])
+                keywords = re.split("[,，]", patient[f"{side}-Diagnostic Keywords"])
+                eyes.append((row, sorted({keyword.strip().replace(" ", "_")[:24] for keyword in keywords})))
+    labels = [label for label, _ in Counter(label for _, own in eyes for label in own).most_common(LABEL_COUNT)]
+    rows = [row | {label: str(int(label in own)) for label in labels} for row, own in eyes]
+    with (folder / "labels.csv").open("w", newline="") as table:
+        writer = csv.DictWriter(table, list(rows[0]))
+        writer.writeheader()
+        writer.writerows(rows)
+    return labels, rows
+
+
+def cpu_time(*command: str | Path) -> float:
+    before = sum(os.times()[2:4])
+    subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
+    return sum(os.times()[2:4]) - before
+
+
+def train(program: str, folder: Path, name: str, labels: list[str], seeds: int) -> list[float]:
+    """Returns the mean AUROC of each seed."""
+    study = {
+        "name": name,
+        "model": f"timm/{MODEL}",
+        "epochs": EPOCHS,
+        "batch_size": BATCH_SIZE,
+        "learning_rate": LEARNING_RATE,
+        "trials_per_arm": seeds,
+        "evaluation": {"methods": ["hirescam"], "swap_test": "never", "concepts": False},
+        "experiments": [{"name": "odir", "data": {"table": "labels.csv", "labels": labels, "size": [SIZE, SIZE]}}],
+        "arms": [{"name": "baseline"}],
+    }
+    file = folder / f"{name}.yaml"
+    file.write_text(json.dumps(study))
+    seconds = cpu_time(program, "run", file, "--output", folder / name, "--workers", "1", "--threads", "1")
+    print(f"{name}: {seconds:.0f} s for {seeds} seeds")
+    rows = read_rows(folder / name / "results.csv")
+    trials = sorted({row["trial"] for row in rows})
+    return [statistics.mean(float(row["auroc"]) for row in rows if row["trial"] == trial) for trial in trials]
+
+
+def train_in_pytorch(folder: Path, labels: list[str], rows: Rows, seed: int) -> float:
+    def load(split: str) -> tuple[torch.Tensor, torch.Tensor]:
+        own = [row for row in rows if row["split"] == split]
+        images = torch.from_numpy(np.stack([Image.open(folder / row["image"]) for row in own])) / 255
+        images = (images - torch.tensor([0.485, 0.456, 0.406])) / torch.tensor([0.229, 0.224, 0.225])
+        return images.permute(0, 3, 1, 2), torch.tensor([[float(row[label]) for label in labels] for row in own])
+
+    import timm
+
+    torch.set_num_threads(1)
+    torch.manual_seed(seed)
+    model = timm.create_model(MODEL, pretrained=True, num_classes=len(labels)).to(memory_format=torch.channels_last)
+    images, targets = load("training")
+    steps = EPOCHS * -(-len(images) // BATCH_SIZE)
+    optimizer = torch.optim.AdamW(model.parameters(), LEARNING_RATE, fused=True)
+    schedule = torch.optim.lr_scheduler.LambdaLR(
+        optimizer, lambda step: min((step + 1) / (0.1 * steps), (steps - step) / (0.9 * steps))
+    )
+    for _ in range(EPOCHS):
+        for batch in torch.randperm(len(images)).split(BATCH_SIZE):
+            optimizer.zero_grad()
+            torch.nn.functional.binary_cross_entropy_with_logits(model(images[batch]), targets[batch]).backward()
+            optimizer.step()
+            schedule.step()
+    images, targets = load("test")
+    with torch.no_grad():
+        return float(roc_auc_score(targets, torch.cat([model.eval()(batch) for batch in images.split(BATCH_SIZE)])))
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("folder", type=Path)
+    parser.add_argument("ways", nargs="*", default=["shared", "one", "separate", "pytorch"])
+    parser.add_argument("--heatsweep", default="heatsweep")
+    parser.add_argument("--seeds", type=int, default=3)
+    options = parser.parse_args()
+    folder, program, seeds = options.folder.resolve(), options.heatsweep, options.seeds
+    labels, rows = prepare(folder)
+    for way in options.ways:
+        if way == "pytorch":
+            aurocs = [train_in_pytorch(folder, labels, rows, seed) for seed in range(seeds)]
+        elif way == "separate":
+            runs = [train(program, folder, label, [label], seeds) for label in labels]
+            aurocs = [statistics.mean(values) for values in zip(*runs, strict=True)]
+        else:
+            aurocs = train(program, folder, way, labels if way == "shared" else labels[:1], seeds)
+            seconds = cpu_time(program, "predict", folder / way, folder / "small", "--output", folder / f"{way}.csv")
+            print(f"{way}: {seconds:.1f} s for predict")
+        print(f"{way}: mean AUROC", *(f"{100 * auroc:.1f}" for auroc in aurocs), flush=True)
+
+
+if __name__ == "__main__":
+    main()
