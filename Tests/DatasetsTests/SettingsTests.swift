@@ -136,7 +136,7 @@ import Testing
     ),
     ("TABLE\nspacing: 0", "study.yaml:3: data.spacing: expected a number from 0.01 to 100.0, found `0`"),
     ("TABLE\nsize: [32]", "study.yaml:3: data.size: expected rows and columns, such as [128, 128], found a list"),
-    ("TABLE\nsize: [27, 32]", "study.yaml:3: data.size[0]: expected an integer from 28 to 512, found `27`"),
+    ("TABLE\nsize: [27, 32]", "study.yaml:3: data.size[0]: expected an integer from 28 to 2048, found `27`"),
     ("TABLE\nmax_resolution: 32", "study.yaml:3: data.max_resolution: not allowed without `size`"),
     (
       "TABLE\nsize: [32, 40]\nmax_resolution: 41",
@@ -149,7 +149,7 @@ import Testing
     ),
     (
       "TABLE\ncrop: {size: [8, 8]}",
-      "study.yaml:1: data: missing field `size`: required unless each side of the crop is 28 to 512 pixels"
+      "study.yaml:1: data: missing field `size`: required unless each side of the crop is 28 to 2048 pixels"
     ),
     (
       "TABLE\nintensities: {}",

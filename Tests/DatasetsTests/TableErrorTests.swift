@@ -322,7 +322,7 @@ private struct TableFolder {
       let table = Self.good.replacingOccurrences(of: "m\\d.npy", with: "", options: .regularExpression)
       #expect(
         folder.message(table)
-          == "images.csv line 2: expected 28 to 512 rows and columns, found 20 x 600. Set `size` to resize the images")
+          == "images.csv line 2: expected 28 to 2048 rows and columns, found 20 x 600. Set `size` to resize the images")
       try NumPyWriter.npy(shape: [1, 16_385], uint8: [UInt8](repeating: 9, count: 16_385)).write(
         to: folder.file("i0.npy"))
       #expect(

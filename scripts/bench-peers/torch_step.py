@@ -118,6 +118,7 @@ def main():
     parser = argparse.ArgumentParser()
     parser.add_argument("--model", default="compact", help=f"{', '.join(SIZES)}, or timm:NAME for a model of timm (only with --loss cce)")
     parser.add_argument("--loss", choices=["cce", "heatmap"], default="heatmap")
+    parser.add_argument("--size", type=int, help="side of the images in pixels")
     parser.add_argument("--batch-size", type=int, default=16)
     parser.add_argument("--threads", type=int, default=1)
     parser.add_argument("--steps", type=int, default=8)
@@ -133,7 +134,8 @@ def main():
         network = Imported(imported)
     else:
         network = Classifier(channels, blocks) if blocks else ResNet(*RESNETS[options.model])
-    images = torch.randn(options.batch_size, channels, *SIZES.get(options.model, (224, 224)))
+    size = (options.size, options.size) if options.size else SIZES.get(options.model, (224, 224))
+    images = torch.randn(options.batch_size, channels, *size)
     with torch.no_grad():
         # The first forward pass also initializes the lazy linear layer.
         cells = network(images)[0].shape[2:]
@@ -163,7 +165,9 @@ def main():
 
     for _ in range(2):
         step()
+    start = time.process_time()
     times = [milliseconds() for _ in range(options.steps)]
+    cpu_seconds = time.process_time() - start
     print(
         json.dumps(
             {
@@ -175,6 +179,7 @@ def main():
                 "channels_last": options.channels_last,
                 "ms_per_image_median": round(statistics.median_high(times), 3),
                 "ms_per_image_min": round(min(times), 3),
+                "cpu_ms_per_image": int(1000 * cpu_seconds / (options.steps * options.batch_size)),
                 "peak_rss_mb": resource.getrusage(resource.RUSAGE_SELF).ru_maxrss // 1024,
             }
         )

@@ -31,6 +31,8 @@ package struct BenchStepCommand: ParsableCommand {
         + "cross-entropy and the heatmap loss of that name, or a formula, as in study files."))
   var loss = BenchLoss.heatmap
 
+  @Option(help: "Side of the images in pixels (default: see above).") var size: Int?
+
   @Option(help: "Batch size.") var batchSize = 16
 
   @Option(help: "Number of threads.") var threads = 1
@@ -49,6 +51,7 @@ package struct BenchStepCommand: ParsableCommand {
     try requireOption("--batch-size", batchSize, in: 1...1024)
     try requireOption("--steps", steps, in: 1...100_000)
     try requireOption("--threads", threads, in: 1...1024)
+    if let size { try requireOption("--size", size, in: 28...2048) }
     Threads.setCount(threads)
     let device = try device.open(python: python)
     try DefaultDevice.$current.withValue(device) { try measure(on: device) }
@@ -56,6 +59,10 @@ package struct BenchStepCommand: ParsableCommand {
 
   /// - Parameter device: `nil` for the CPU.
   private func measure(on device: TorchDevice?) throws {
+    var model = model
+    if let size {
+      model.network = try Network.Description(model.network).network(for: [size, size, model.network.imageChannels])
+    }
     var settings = StepSettings(model: model, loss: loss, batchSize: batchSize, threads: threads)
     settings.usesMixedPrecision = mixedPrecision
     var step = BenchStep(settings, seed: 0)
@@ -65,8 +72,10 @@ package struct BenchStepCommand: ParsableCommand {
     try device?.throwPendingError()
     let before = device?.statistics
     let group = self.device == .gpu ? min(steps, 10) : 1
+    let start = clock()
     let times = (0..<steps / group).map { _ in step.millisecondsPerImage(steps: group) }
     var timing = StepTiming(settings, millisecondsPerImage: times)
+    timing.cpuMilliseconds = 1000 * (clock() - start) / CLOCKS_PER_SEC / (times.count * group * batchSize)
     if let device, let before { timing.device = DeviceUsage(device.statistics - before, steps: times.count * group) }
     try device?.throwPendingError()
     print(try jsonLine(timing))
@@ -92,7 +101,7 @@ enum BenchDevice: String, ExpressibleByArgument, CaseIterable {
 
 /// An architecture with the input size used for comparisons with other frameworks.
 package struct BenchModel: ExpressibleByArgument, CustomStringConvertible, Sendable {
-  let network: Network
+  var network: Network
 
   package var name: String { network.name }
 
@@ -283,6 +292,9 @@ package struct StepTiming: Encodable {
   /// The shortest time of a step, divided by the batch size.
   package let minimumMilliseconds: Double
 
+  /// The mean CPU time of all threads per image, which other programs affect less.
+  var cpuMilliseconds: Int?
+
   /// The peak memory in MiB.
   package let peakMemory: Int
 
@@ -293,6 +305,7 @@ package struct StepTiming: Encodable {
     case engine, model, loss, batchSize, threads, device
     case medianMilliseconds = "ms_per_image_median"
     case minimumMilliseconds = "ms_per_image_min"
+    case cpuMilliseconds = "cpu_ms_per_image"
     case peakMemory = "peak_rss_mb"
   }
 

@@ -228,7 +228,7 @@ extension DatasetSettingsParser {
     FieldDefinition(
       "size",
       """
-      `[rows, columns]`, 28 to 512 each, to which images are resized with antialiasing. By default, they keep their \
+      `[rows, columns]`, 28 to 2048 each, to which images are resized with antialiasing. By default, they keep their \
       size. Heatmaps are coarse for images smaller than about 96 pixels.
       """),
     FieldDefinition(

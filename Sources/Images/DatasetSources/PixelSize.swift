@@ -22,7 +22,7 @@ package struct PixelSize: Codable, Sendable, Hashable, CustomStringConvertible {
   static let unit = PixelSize(rows: 1, columns: 1)
 
   /// The numbers of rows and columns that networks support.
-  package static let allowedSides = 28...512
+  package static let allowedSides = 28...2048
 
   package static let allowedSidesDescription = "\(allowedSides.lowerBound) to \(allowedSides.upperBound)"
 

@@ -42,8 +42,8 @@ struct ExportCommand: ParsableCommand {
       "path",
       """
       Output file (default: STUDY-ARM or STUDY-TRIAL, with the format as extension). For tensorboard, a directory \
-      (default: tensorboard in the output directory). For several labels, a directory with a file for each \
-      (default: STUDY-models).
+      (default: tensorboard in the output directory). For several labels, one .onnx or .heatsweep file, or else a \
+      directory with a file for each (default: STUDY-models).
       """))
   var output: String?
 

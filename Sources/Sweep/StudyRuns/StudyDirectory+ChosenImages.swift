@@ -42,7 +42,7 @@ extension StudyDirectory {
     }
     var examples = try TrialExamples([(.common, image)], in: test) { _ in try maps(by: .hirescam) }
     if models.hasGlobalReceptiveField {
-      try examples.appendOcclusionMaps(of: [image]) { _ in try maps(by: .hierarchicalOcclusion) }
+      try examples.appendOcclusionMaps(of: [image], format: test.format) { _ in try maps(by: .hierarchicalOcclusion) }
     }
     return examples
   }

@@ -92,8 +92,9 @@ extension StudyDirectory {
   /// Loads ensembles for a user, each with a warning if the report cannot tell its models from guessing.
   package func deployedPipelines(of ensembles: [[TrialRecord]]) throws -> [Pipeline] {
     let atChance = Set(currentSummary?.trialsAtChance ?? report().trialsAtChance)
+    let pool = WeightPool()
     return try ensembles.map { members in
-      var pipeline = try pipeline(of: members)
+      var pipeline = try pipeline(of: members, pool: pool)
       guard members.allSatisfy({ atChance.contains($0.trial.id) }) else { return pipeline }
       let model = pipeline.preprocessing.label.map { "the model of \($0)" } ?? "this model"
       pipeline.warnings.append(

@@ -90,10 +90,11 @@ extension StudyDirectory {
   }
 
   /// Loads the inference pipeline of an ensemble: the preprocessing and the models of some trials of one experiment.
-  package func pipeline(of members: [TrialRecord]) throws -> Pipeline {
+  package func pipeline(of members: [TrialRecord], pool: WeightPool = WeightPool()) throws -> Pipeline {
     precondition(!members.isEmpty, "an ensemble needs a model")
     let source = members[0].trial.experiment.source
-    var pipeline = Pipeline(preprocessing: source.preprocessing, models: try members.map(model(of:)))
+    let models = try members.map { try model(of: $0, pool: pool) }
+    var pipeline = Pipeline(preprocessing: source.preprocessing, models: models)
     if let name = source.stampedClass {
       pipeline.warnings.append(
         """
@@ -108,6 +109,10 @@ extension StudyDirectory {
   /// - Throws: `HeatsweepError` if the model's file is missing, or is not the one that the trial's result names by its
   ///   digest, and `WeightsError` if it cannot be read.
   package func model(of record: TrialRecord) throws -> TrainedModel {
+    try model(of: record, pool: WeightPool())
+  }
+
+  func model(of record: TrialRecord, pool: WeightPool) throws -> TrainedModel {
     let file = weightsFile(of: record.trial)
     let retry = "to train it again, run: heatsweep run \(url.relativePath.shellWord) --retry \(record.trial.id)"
     guard FileManager.default.fileExists(atPath: file.path) else {
@@ -119,7 +124,7 @@ extension StudyDirectory {
     if let digest = record.result?.modelDigest, try blake2b(Data(mappingFileAt: file.path)) != digest {
       throw HeatsweepError("\(file.path): the file is damaged, or is that of another model; \(retry)")
     }
-    var model = try record.trial.model(contentsOf: file)
+    var model = try record.trial.model(contentsOf: file, pool: pool)
     if let inherited = try record.trial.settings.weights?.privateImages() {
       model.trainingImages.complete(with: inherited)
     }

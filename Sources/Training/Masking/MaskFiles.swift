@@ -82,7 +82,7 @@ package struct MaskFiles {
     var entries: [Entry] = []
     while entries.count < images.count {
       report("Writing masks: \(entries.count) of \(images.count)")
-      let batch = Array(images[entries.count...].prefix(Self.batchSize))
+      let batch = Array(images[entries.count...].prefix(sets.training.format.limited(Self.batchSize)))
       let marked = try regions(batch.map(sets.position))
       // All cores write masks, since large photographs take long to compress.
       let results = Threads.map(batch.count) { position in

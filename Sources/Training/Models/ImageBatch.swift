@@ -6,13 +6,14 @@ import Networks
 /// A few images, and what has been computed from them so far. All models that classify the batch share it, so that
 /// layers with the same weights, and equal steps, run once.
 package final class ImageBatch {
-  /// The number of images on the CPU, which needs no more memory than a training step.
+  /// The number of images on the CPU, which needs no more memory than a training step. See also `limited(_:pixels:)`.
   package static let size = 16
 
   package let count: Int
   private let makeImages: () throws -> [ImageDataset]
   private let stored: (any StoredOutputs)?
   private var knownImages: [ImageDataset]?
+  private var knownContrasts: [Float]?
   private var loadedPixels: PendingTensor?
   private var outputs: [(network: FittedNetwork, layer: Int, output: Tensor)] = []
   private var changes: [String: [ChangedImage]] = [:]
@@ -47,9 +48,10 @@ package final class ImageBatch {
 
   /// Returns the number of images that some networks get at a time. On a device, each batch costs a wait, and small
   /// ones leave most of it idle. So a batch takes up to a quarter of its memory, which several workers may share.
-  /// - Parameter minimum: the result on the CPU.
-  /// - Returns: the minimum, or a divisor of `maxSize`.
+  /// - Parameter minimum: the result on the CPU, unless the images are large.
+  /// - Returns: at most the minimum, or a divisor of `maxSize`.
   package static func size(for networks: [Network], needsGradients: Bool = false, minimum: Int = size) -> Int {
+    let minimum = limited(minimum, pixels: networks.map { $0.imageHeight * $0.imageWidth }.max() ?? 1)
     guard let device = DefaultDevice.current, !networks.isEmpty else { return minimum }
     let limits = networks.map { network in
       let allValues = network.layers.reduce(0) { $0 + Double($1.shape.count) }
@@ -58,6 +60,12 @@ package final class ImageBatch {
       return min(Double(device.memorySize / 4) / (4 * valuesPerImage), maxValueCount / loadedCount)
     }
     return (0...4).map { maxSize >> $0 }.first { size in limits.allSatisfy { Double(size) <= $0 } } ?? minimum
+  }
+
+  /// Returns how many images are held at a time instead of `count`: no more pixels than that many have at 512 x 512,
+  /// but at least one image.
+  package static func limited(_ count: Int, pixels: Int) -> Int {
+    max(min(count, count * 512 * 512 / pixels), 1)
   }
 
   package static let maxSize = 320
@@ -70,6 +78,13 @@ package final class ImageBatch {
     let images = try knownImages ?? makeImages()
     knownImages = images
     return images
+  }
+
+  /// Returns the contrast of each image, which the `OODDetector` of every model needs.
+  func contrasts() throws -> [Float] {
+    let contrasts = try knownContrasts ?? images().map { $0.contrast(of: 0) }
+    knownContrasts = contrasts
+    return contrasts
   }
 
   /// Returns a batch for each image, which computes all outputs again.
@@ -130,6 +145,14 @@ package final class ImageBatch {
     batchesAfterSteps[step.identity] = batch
     return batch
   }
+}
+
+extension ImageFormat {
+  /// See `ImageBatch.limited(_:pixels:)`.
+  package func limited(_ count: Int) -> Int { ImageBatch.limited(count, pixels: pixelsPerImage) }
+
+  /// Divides `0..<count` into batches, of which there is only one unless the images are large.
+  package func batches(of count: Int) -> [Range<Int>] { ImageBatch.ranges(count, size: limited(count)) }
 }
 
 /// The outputs of frozen layers for the images of a batch, which were computed before.

@@ -12,12 +12,10 @@ import Statistics
 /// It prepares images as the training images were prepared, applies one or more trained models, and decides by the mean
 /// of their calibrated logits.
 package struct Pipeline: Codable, Sendable {
-  package static let fileExtension = "heatsweep"
-
   package var preprocessing: Preprocessing
 
   /// The models, of which there is at least one.
-  package private(set) var models: [TrainedModel]
+  package internal(set) var models: [TrainedModel]
 
   /// Lines about what a user must know before they rely on the predictions.
   package var warnings: [String] = []
@@ -25,37 +23,6 @@ package struct Pipeline: Codable, Sendable {
   package init(preprocessing: Preprocessing, models: [TrainedModel]) {
     self.preprocessing = preprocessing
     self.models = models
-  }
-
-  /// Reads a file that `write(to:)` wrote.
-  /// - Throws: `WeightsError` if it is damaged.
-  package init(contentsOf url: URL) throws {
-    try self.init(Safetensors(contentsOf: url), name: url.relativePath)
-  }
-
-  /// - Parameter name: the file, for messages.
-  package init(_ file: Safetensors, name: String) throws {
-    // Another version may compute the digest differently.
-    if file.metadata[Safetensors.digestKey] != nil { try ModelFormat.check(file.metadata, of: name) }
-    guard file.hasValidDigest else {
-      throw WeightsError("\(name): the file is damaged or is not an exported model; export it again")
-    }
-    self = try TensorTable.model(Pipeline.self, in: file, name: name, pretrained: nil)
-    if let reason = preprocessing.rejectionReason { throw WeightsError("\(name): \(reason); export it again") }
-    guard !models.isEmpty, models.allSatisfy({ $0.fits(preprocessing.format) }) else {
-      throw WeightsError("\(name): the networks do not fit the images or the classes")
-    }
-    // The file does not say which of its models has learned from an image.
-    models[0].trainingImages = try ImageHashes(metadata: file.metadata, of: name)
-  }
-
-  /// Writes a safetensors file with all weights, which needs nothing else on another machine.
-  package func write(to url: URL) throws {
-    var portable = Pipeline(preprocessing: preprocessing.withoutPaths, models: models)
-    portable.warnings = warnings
-    var file = try TensorTable.file(of: portable, omitting: nil)
-    file.metadata.merge(trainingImages.metadata) { $1 }
-    try file.withDigest.write(to: url)
   }
 
   /// The images that any of the models has learned from.
@@ -127,7 +94,7 @@ package struct Pipeline: Codable, Sendable {
   ) throws -> [Decisions] {
     let models = pipelines.flatMap(\.models)
     for fitted in models.flatMap(\.networks) {
-      try fitted.network.requireMemory(imageCount: min(images.count, ImageBatch.size))
+      try fitted.network.requireMemory(imageCount: min(images.count, images.format.limited(ImageBatch.size)))
     }
     func means(_ byModel: [[Decision]]) -> [[Decision]] {
       var rest = byModel[...]

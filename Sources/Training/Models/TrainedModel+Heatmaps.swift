@@ -45,9 +45,11 @@ extension [TrainedModel] {
     let format = image.format
     let shape: Shape = [format.height, format.width, format.channels]
     return try method.map(of: image.pixels(of: 0, channels: format.channels), shape: shape) { edited in
-      let batch = ImageBatch(edited.map { image.replacingImage(pixels: $0, mask: image.mask(of: 0)) })
-      let decisions = Decision.means(of: try map { try $0.decisions(for: batch) })
-      return decisions.map { Float(logOdds(logits: $0.logits)[classIndex]) }
+      try format.batches(of: edited.count).flatMap { range in
+        let batch = ImageBatch(edited[range].map { image.replacingImage(pixels: $0, mask: image.mask(of: 0)) })
+        let decisions = Decision.means(of: try map { try $0.decisions(for: batch) })
+        return decisions.map { Float(logOdds(logits: $0.logits)[classIndex]) }
+      }
     }
   }
 }

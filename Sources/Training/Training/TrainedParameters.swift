@@ -28,17 +28,20 @@ extension Trial {
   /// - Parameter remoteData: see `WeightsCache.weights(for:remoteData:)`.
   /// - Throws: `WeightsError` if the file is damaged, or if the pretrained weights are missing.
   package func model(
-    contentsOf url: URL, remoteData: (_ name: String) throws -> RemoteData? = { _ in nil }
+    contentsOf url: URL, pool: WeightPool = WeightPool(), remoteData: (_ name: String) throws -> RemoteData? = { _ in nil }
   ) throws -> TrainedModel {
-    try model(contentsOf: url, pretrained: { try WeightsCache.shared.weights(for: self, remoteData: remoteData) })
+    try model(
+      contentsOf: url, pool: pool, pretrained: { try WeightsCache.shared.weights(for: self, remoteData: remoteData) })
   }
 
-  func model(contentsOf url: URL, pretrained weights: () throws -> PretrainedWeights?) throws -> TrainedModel {
+  func model(
+    contentsOf url: URL, pool: WeightPool = WeightPool(), pretrained weights: () throws -> PretrainedWeights?
+  ) throws -> TrainedModel {
     // The weights stay in main memory, so that the model can run on any device.
     let file = try onCPU { try Safetensors(contentsOf: url) }
     var model = try onCPU {
       let pretrained = omitsFrozenLayers ? try weights() : nil
-      return try TensorTable.model(TrainedModel.self, in: file, name: url.path, pretrained: pretrained)
+      return try TensorTable.model(TrainedModel.self, in: file, name: url.path, pretrained: pretrained, pool: pool)
     }
     guard hasOwnLayers(model), model.fits(experiment.source.format) else {
       throw WeightsError("\(url.path): not a model of the trial \(id)")

@@ -35,6 +35,9 @@ package final class SourceFile: Sendable {
 
   let byteCount: Int
 
+  /// Larger images are rarely enlarged, and measuring their noise would take long.
+  private static let maxEnlargedSide = 512
+
   package init(_ pixels: PixelSource, _ stack: PixelStack, _ settings: DatasetSettings) {
     var emptyStack = stack
     emptyStack.slices = []
@@ -46,9 +49,9 @@ package final class SourceFile: Sendable {
     hasFewValues = minIntensity < maxIntensity && stack.hasAtMost(values: Self.maxMaskValues)
     whiteLevel = stack.whiteLevel
     colorFraction = stack.colorFraction(span: maxIntensity - minIntensity)
-    // Larger images are never enlarged.
     let canBeEnlarged =
-      settings.maxResolution == nil && stack.fullSize.isAllowed && stack.fullSize == stack.size
+      settings.maxResolution == nil && stack.fullSize.isAllowed && stack.fullSize.longerSide <= Self.maxEnlargedSide
+      && stack.fullSize == stack.size
       && stack.bitDepth == .uint8 && !stack.isVolume
     if canBeEnlarged {
       let gray = Intensities.gray(stack.slices[0], channels: stack.channels)

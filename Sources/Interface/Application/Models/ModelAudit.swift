@@ -22,6 +22,7 @@ package struct ModelAudit {
   private let pipeline: Pipeline
   private let thirdParty: ThirdPartyNetwork?
   private let path: String
+  private let sharesFile: Bool
   private let dataset: ExternalDataset
   private let images: ImageDataset
   private let choices: DataChoices
@@ -50,6 +51,7 @@ package struct ModelAudit {
     self.pipeline = pipeline
     thirdParty = file.thirdParty
     self.path = path
+    sharesFile = file.isShared
     self.dataset = dataset
     var external = try ExternalImages(
       dataset, preprocessing: pipeline.preprocessing, progress: { _ in }, warn: { Logger.console.warning("\($0)") })
@@ -77,7 +79,7 @@ package struct ModelAudit {
       return (PathKind(of: url.path) == .directory ? url : url.deletingPathExtension()).lastPathComponent
     }
     let directory = URL(filePath: "heatsweep-audit-\(names.joined(separator: "-"))")
-    guard thirdParty != nil, let label = pipeline.preprocessing.label else { return directory }
+    guard sharesFile, let label = pipeline.preprocessing.label else { return directory }
     return directory.appending(path: HeatmapWriter.fileName(label))
   }
 
@@ -180,7 +182,7 @@ package struct ModelAudit {
     /// Returns the heatmap of each image at `indices`; all are `nil` if the network does not support the method.
     func heatmaps(of indices: [Int], by method: AttributionMethodKind) throws -> [[Float]?] {
       guard pipeline.reasonForRejecting([method]) == nil else { return indices.map { _ in nil } }
-      return try ImageBatch.ranges(indices.count, size: ImageBatch.size).flatMap { range in
+      return try ImageBatch.ranges(indices.count, size: images.format.limited(ImageBatch.size)).flatMap { range in
         let request = HeatmapRequest(method, classes: indices[range].map { result.predictedClasses[$0] })
         return try pipeline.heatmaps([request], for: ImageBatch(images, indices[range]))[0].map { $0?.pixels }
       }
@@ -188,7 +190,8 @@ package struct ModelAudit {
 
     var examples = try TrialExamples(of: result, on: images) { try heatmaps(of: $0, by: .hirescam) }
     if pipeline.models.hasGlobalReceptiveField {
-      try examples.appendOcclusionMaps(of: examples.examples.prefix(TrialExamples.minCommonCount).map(\.image)) {
+      let shown = examples.examples.prefix(TrialExamples.minCommonCount).map(\.image)
+      try examples.appendOcclusionMaps(of: shown, format: images.format) {
         try heatmaps(of: $0, by: .hierarchicalOcclusion)
       }
     }

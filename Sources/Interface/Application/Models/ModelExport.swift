@@ -1,3 +1,4 @@
+import Documents
 import Files
 import Foundation
 import Logging
@@ -25,10 +26,12 @@ package struct ModelExport {
   ///   - members: the trials whose models form the ensemble; at least one.
   ///   - withImageHashes: whether the file may reveal which images the models have learned from.
   package init(_ members: [TrialRecord], of results: StudyDirectory, withImageHashes: Bool = false) throws {
-    precondition(!members.isEmpty, "an ensemble needs a model")
-    study = results.study.name
+    self.init(members, try results.deployedPipelines(of: [members])[0], results.study.name, withImageHashes)
+  }
+
+  private init(_ members: [TrialRecord], _ deployed: Pipeline, _ study: String, _ withImageHashes: Bool) {
+    self.study = study
     self.members = members
-    let deployed = try results.deployedPipelines(of: [members])[0]
     pipeline = withImageHashes ? deployed : deployed.withoutImageRecords
     withheld = withImageHashes ? ImageHashes() : deployed.trainingImages
   }
@@ -71,18 +74,7 @@ package struct ModelExport {
   private func writeModel(as format: Format, to file: URL) throws {
     switch format {
     case .heatsweep: try pipeline.write(to: file)
-    case .onnx:
-      try DurableFile.write(pipeline.onnxFile(metadata: metadata), to: file.path)
-      if let files = pipeline.preprocessing.usualFiles.distinction {
-        Logger.console.warning("the ONNX file is only for images like most of the training files: \(files)")
-      }
-      if pipeline.models.flatMap(\.networks).contains(where: { $0.network.rounding.format == .bfloat16 }) {
-        Logger.console.notice(
-          """
-          the study ran in bfloat16, and the ONNX file computes in Float32, so that single probabilities can differ by \
-          0.1; to avoid that, train with `precision: float32`
-          """)
-      }
+    case .onnx: try Self.write(onnx: pipeline.onnxFile(metadata: metadata), of: [pipeline], to: file)
     case .safetensors:
       guard let singleStageNetwork else {
         throw HeatsweepError(
@@ -93,16 +85,51 @@ package struct ModelExport {
     Logger.console.log(level: .warning, lines: pipeline.warnings)
   }
 
-  /// Writes a file for each label into a folder, and returns the folder.
-  /// - Parameter path: the folder, without the extension of a format; `nil` to name it after the study.
+  private static func write(onnx: Data, of pipelines: [Pipeline], to file: URL) throws {
+    try DurableFile.write(onnx, to: file.path)
+    if let files = pipelines[0].preprocessing.usualFiles.distinction {
+      Logger.console.warning("the ONNX file is only for images like most of the training files: \(files)")
+    }
+    if pipelines.flatMap(\.models).flatMap(\.networks).contains(where: { $0.network.rounding.format == .bfloat16 }) {
+      Logger.console.notice(
+        """
+        the study ran in bfloat16, and the ONNX file computes in Float32, so that single probabilities can differ by \
+        0.1; to avoid that, train with `precision: float32`
+        """)
+    }
+  }
+
+  /// Writes the models of several labels, and returns their file or folder.
+  /// - Parameter path: one file if it has the extension of a format that can hold them all, and otherwise a folder with
+  ///   a file for each; `nil` for a folder that is named after the study.
   package static func write(
     labels ensembles: [[TrialRecord]], of results: StudyDirectory, as format: Format, to path: String?,
     withImageHashes: Bool
   ) throws -> URL {
-    var folder = URL(filePath: path ?? "\(results.study.name)-models")
+    let exports = zip(ensembles, try results.deployedPipelines(of: ensembles)).map {
+      ModelExport($0, $1, results.study.name, withImageHashes)
+    }
+    let url = URL(filePath: path ?? "\(results.study.name)-models")
+    guard url.pathExtension.lowercased() == format.rawValue, format != .safetensors else {
+      return try write(exports, as: format, intoFolder: url)
+    }
+    let pipelines = exports.map(\.pipeline)
+    if format == .onnx {
+      var metadata = exports[0].metadata
+      metadata["trial"] = ensembles.joined().map(\.trial.id).joined(separator: ", ")
+      try write(onnx: pipelines.onnxFile(metadata: metadata), of: pipelines, to: url)
+    } else {
+      try pipelines.write(to: url)
+    }
+    Logger.console.log(level: .warning, lines: pipelines.flatMap(\.warnings).uniqued())
+    try writeHashes(of: exports, in: [url], as: format, beside: url)
+    return url
+  }
+
+  private static func write(_ exports: [Self], as format: Format, intoFolder url: URL) throws -> URL {
+    var folder = url
     if Format(rawValue: folder.pathExtension) != nil { folder.deletePathExtension() }
     try folder.makeDirectory()
-    let exports = try ensembles.map { try ModelExport($0, of: results, withImageHashes: withImageHashes) }
     let names = exports.map { "\($0.members[0].trial.experiment.name).\(format.rawValue)" }
     let others = Set(try FileManager.default.contentsOfDirectory(atPath: folder.path)).subtracting(names)
     if let stale = others.filter({ Format(rawValue: URL(filePath: $0).pathExtension) != nil }).min() {

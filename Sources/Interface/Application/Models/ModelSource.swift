@@ -16,9 +16,12 @@ package enum ModelSource {
 
     /// The network of the pipeline if it is a third-party one.
     var thirdParty: ThirdPartyNetwork?
+
+    /// Whether the file may have others.
+    var isShared = false
   }
 
-  /// One classifier, or one per label: of a third-party network, or in a folder that `heatsweep export` wrote.
+  /// One classifier, or one per label: of a third-party network, or in a file or folder that `heatsweep export` wrote.
   case files([File])
 
   /// The trained models of a study.
@@ -26,7 +29,10 @@ package enum ModelSource {
 
   /// Reads the model or the study, and logs the preprocessing that is assumed for a third-party network.
   /// - Parameter defaultClasses: the classes of a third-party network if neither its file nor the options name them.
-  package init(path: String, options: InferenceSettings.Options, defaultClasses: () throws -> [String]?) throws {
+  package init(
+    path: String, options: InferenceSettings.Options, pool: WeightPool = WeightPool(),
+    defaultClasses: () throws -> [String]?
+  ) throws {
     let url = URL(filePath: path)
     let fileExtension = url.pathExtension.lowercased()
     if ["pth", "pt", "ckpt"].contains(fileExtension), !StudyDirectory.containsStudy(url) {
@@ -42,7 +48,7 @@ package enum ModelSource {
         guard !Pipeline.isExport(onnx: onnx) else { throw HeatsweepError("\(path): \(ImportedNetwork.ownFileError)") }
         let network = try ThirdPartyNetwork(onnx, name: path, options: options, defaultClasses: defaultClasses)
         let classifiers = try network.classifiers(isOutputNamed: options.output != nil)
-        self = .files(try classifiers.map { File(pipeline: try $0.pipeline(), path: path, thirdParty: $0) })
+        self = .files(try classifiers.map { File(pipeline: try $0.pipeline(), path: path, thirdParty: $0, isShared: true) })
         Logger.console.log(level: .notice, lines: network.notes)
         return
       }
@@ -50,7 +56,8 @@ package enum ModelSource {
         throw UsageError("--\(option): applies only to ONNX files of other programs, and not to \(path); remove it")
       }
       if fileExtension == Pipeline.fileExtension {
-        self = .files([File(pipeline: try Pipeline(contentsOf: url), path: path)])
+        let all = try Pipeline.all(in: Safetensors(contentsOf: url), name: url.relativePath, pool: pool)
+        self = .files(all.map { File(pipeline: $0, path: path, isShared: all.count > 1) })
       } else if let files = try Self.labelModels(in: url) {
         self = .files(files)
       } else {
@@ -70,12 +77,11 @@ package enum ModelSource {
     guard !files.isEmpty, files.allSatisfy({ ["onnx", Pipeline.fileExtension].contains($0.pathExtension) }) else {
       return nil
     }
+    let pool = WeightPool()
     var models: [File] = []
     for file in files {
-      guard
-        case .files(let found) = try ModelSource(path: file.relativePath, options: .init(), defaultClasses: { nil }),
-        let preprocessing = found.first?.pipeline.preprocessing, preprocessing.label != nil, found.count == 1,
-        models.allSatisfy({ $0.pipeline.preprocessing.isOfOtherLabel(than: preprocessing) })
+      let source = try ModelSource(path: file.relativePath, options: .init(), pool: pool, defaultClasses: { nil })
+      guard case .files(let found) = source, found.count == 1, (models + found).map(\.pipeline).areOfDifferentLabels
       else {
         throw HeatsweepError(
           "\(file.relativePath): expected one model for each label of a study in this folder; name one file")

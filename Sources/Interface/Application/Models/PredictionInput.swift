@@ -64,7 +64,7 @@ package struct PredictionInput {
     var doneCount = 0
     let progress = ProgressLine()
     defer { progress.update(nil) }
-    for chunk in list.chunks(ofSize: Self.chunkSize) {
+    for chunk in list.chunks(ofSize: pipeline.preprocessing.format.limited(Self.chunkSize)) {
       progress.update("Reading images: \(doneCount) of \(list.count)")
       let read = try pipeline.preprocessing.read(chunk, allowsMismatch: allowsMismatch)
       unusable.append(read.unusableFiles)

@@ -52,7 +52,7 @@ struct RegionSection {
   /// Returns a figure of the predicted regions, with one panel per arm.
   /// - Parameter examples: the examples of one test set.
   private func figure(of experiment: ExperimentAnalysis, _ examples: [SavedExample], number: Int) throws -> Figure? {
-    let format = experiment.source.format.markingRegion
+    let format = experiment.source.format.shown.markingRegion
     let panels = try examples.map(\.arm).uniqued().map { arm in
       // Several models of an arm may have saved examples.
       let trialID = examples.first { $0.arm == arm }?.trialID

@@ -169,7 +169,7 @@ extension TrialExamples {
     return heatmaps.map { example in
       var map = ExampleMap(
         experiment: origin.experiment, arm: origin.arm, trialID: origin.trialID,
-        className: format.classes[result.trueClasses[example.image]], format: format, pixels: example.pixels,
+        className: format.classes[result.trueClasses[example.image]], format: format.shown, pixels: example.pixels,
         mask: example.mask, map: example.heatmap, rank: ExampleMap.Rank(rawValue: example.role.rawValue))
       map.image = example.image
       map.hasMask = example.hasMask

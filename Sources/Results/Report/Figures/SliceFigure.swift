@@ -9,7 +9,7 @@ struct SliceFigure {
 
   /// Returns the figure; `nil` without volumes.
   func figure() throws -> Figure? {
-    let format = experiment.source.format
+    let format = experiment.source.format.shown
     let slices = saved.compactMap { slice in
       slice.example.slice.map { (arm: slice.arm, trial: slice.trialID, example: slice.example, label: $0) }
     }

@@ -26,10 +26,10 @@ struct SwapFigure {
         let prediction = "\(outcome): \(className(label.predictedClass))"
         let background = label.backgroundClass.map { "\(noun) of \(className($0))" } ?? "original"
         return try ImageGrid.Item(
-          example.pixels, format, label: prediction, description: "test image \(image), \(background), \(prediction)")
+          example.pixels, format.shown, label: prediction, description: "test image \(image), \(background), \(prediction)")
       }
       let title = "\(className(versions[0].label.trueClass)): original, own class’s \(noun), another’s"
-      return ImageGrid(title: title, format: format, items: items, columns: 3, imageWidth: 168).panel
+      return ImageGrid(title: title, format: format.shown, items: items, columns: 3, imageWidth: 168).panel
     }
     let rows = labeled.map { example, label -> [String] in
       let indices = [label.trueClass, label.backgroundClass, label.predictedClass]

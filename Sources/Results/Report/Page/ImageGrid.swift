@@ -1,4 +1,5 @@
 import Images
+import TrialResults
 
 /// A panel with a grid of equally sized images and their labels.
 struct ImageGrid {
@@ -22,10 +23,11 @@ struct ImageGrid {
       _ pixels: [UInt8], _ format: ImageFormat, mask: [UInt8]? = nil, map: [Float]? = nil, label: String,
       description: String
     ) throws {
+      let pixels = format.shown(pixels: pixels)
       if let map {
-        source = try ImageRenderer.overlayDataURI(map, on: pixels, format)
+        source = try ImageRenderer.overlayDataURI(format.shown(map: map), on: pixels, format.shown)
       } else {
-        source = try ImageRenderer.imageDataURI(pixels, format)
+        source = try ImageRenderer.imageDataURI(pixels, format.shown)
       }
       outline = mask.map { MaskOutline.path($0, format) } ?? ""
       self.label = label

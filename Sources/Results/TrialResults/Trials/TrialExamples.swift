@@ -8,7 +8,7 @@ import Statistics
 import Studies
 
 /// A few test images with the HiResCAM heatmaps of one model for its predicted classes. The worker saves them beside
-/// the weights, so that a report needs neither the model nor the dataset.
+/// the weights, so that a report needs neither the model nor the dataset. They have the `ImageFormat.shown` size.
 package struct TrialExamples: Sendable, Equatable {
   package static let fileName = "examples.json"
 
@@ -107,13 +107,7 @@ package struct TrialExamples: Sendable, Equatable {
 
   /// Creates the examples of some test images.
   package init(_ chosen: [(Role, Int)], in images: ImageDataset, heatmaps: ([Int]) throws -> [[Float]?]) rethrows {
-    let emptyMap = [Float](repeating: 0, count: images.format.pixelsPerImage)
-    examples = zip(chosen, try heatmaps(chosen.map(\.1))).map { choice, heatmap in
-      let (role, image) = choice
-      return Example(
-        role: role, image: image, pixels: images.bytes(of: image), mask: images.mask(of: image),
-        hasMask: images.hasMask[image], heatmap: heatmap ?? emptyMap)
-    }
+    examples = zip(chosen, try heatmaps(chosen.map(\.1))).map { Example($0.0, image: $0.1, in: images, heatmap: $1) }
   }
 
   /// Creates examples of predicted regions.
@@ -123,21 +117,21 @@ package struct TrialExamples: Sendable, Equatable {
     let chosen = Array(Self.commonImages(images).prefix(Self.minCommonCount))
     examples = zip(chosen, try regions(chosen) ?? []).map { image, map in
       let mask: [UInt8] = images.mask(of: .inside, image: image).map { $0 && images.hasMask[image] ? 255 : 0 }
-      return Example(
-        role: .region, image: image, pixels: images.bytes(of: image), mask: mask, hasMask: images.hasMask[image],
-        heatmap: map.probabilities)
+      return Example(.region, image: image, in: images, mask: mask, heatmap: map.probabilities)
     }
   }
 
   /// Adds a map by occlusion for each of some test images, which must be among the examples.
   /// - Parameter heatmaps: takes indices of test images, and returns an occlusion map for each index, or `nil` for a
   ///   map without a positive value.
-  package mutating func appendOcclusionMaps(of images: [Int], _ heatmaps: ([Int]) throws -> [[Float]?]) rethrows {
+  package mutating func appendOcclusionMaps(
+    of images: [Int], format: ImageFormat, _ heatmaps: ([Int]) throws -> [[Float]?]
+  ) rethrows {
     let shown = Set(images).sorted().compactMap { image in examples.first { $0.image == image } }
     examples += zip(shown, try heatmaps(shown.map(\.image))).map { example, heatmap in
       Example(
         role: .occlusion, image: example.image, pixels: example.pixels, mask: example.mask, hasMask: example.hasMask,
-        heatmap: heatmap ?? example.heatmap.map { _ in 0 })
+        heatmap: heatmap.map(format.shown(map:)) ?? example.heatmap.map { _ in 0 })
     }
   }
 
@@ -161,11 +155,7 @@ package struct TrialExamples: Sendable, Equatable {
         let label = SliceLabel(
           patient: slices[0], trueClass: images.classIndices[image], predictedClass: evidence.predictedClass,
           evidence: fraction)
-        examples.append(
-          Example(
-            role: .slice, image: image, slice: label, pixels: images.bytes(of: image), mask: images.mask(of: image),
-            hasMask: images.hasMask[image], heatmap: heatmap ?? Array(repeating: 0, count: images.format.pixelsPerImage)
-          ))
+        examples.append(Example(.slice, image: image, in: images, slice: label, heatmap: heatmap))
       }
     }
   }
@@ -176,9 +166,10 @@ package struct TrialExamples: Sendable, Equatable {
 
   package mutating func append(_ swaps: [SwapExample]) {
     examples += swaps.map { swap in
-      let count = swap.edited.format.pixelsPerImage
+      let format = swap.edited.format
+      let count = format.shown.pixelsPerImage
       return Example(
-        role: .swap, image: swap.image, swap: swap.label, pixels: swap.edited.bytes(of: 0),
+        role: .swap, image: swap.image, swap: swap.label, pixels: format.shown(pixels: swap.edited.bytes(of: 0)),
         mask: Array(repeating: 0, count: count), hasMask: false, heatmap: Array(repeating: 0, count: count))
     }
   }
@@ -219,7 +210,7 @@ package struct TrialExamples: Sendable, Equatable {
   /// Returns the maximum size of an examples file in bytes. It allows for compression to enlarge the data slightly, and
   /// for Base64 to add a third.
   package static func maxFileSize(for format: ImageFormat) -> Int {
-    maxCount(for: format) * ((format.valuesPerImage + 2 * format.pixelsPerImage) * 3 / 2 + 500)
+    maxCount(for: format) * ((format.shown.valuesPerImage + 2 * format.shown.pixelsPerImage) * 3 / 2 + 500)
   }
 
   /// Reads the examples of a trial, which may come from another machine.
@@ -234,6 +225,7 @@ package struct TrialExamples: Sendable, Equatable {
   /// - Parameter name: the file, for the error message.
   /// - Throws: `HeatsweepError` if the data are damaged, or for other images.
   package init(encoded data: Data, name: String, format: ImageFormat, imageCount: Int) throws {
+    let format = format.shown
     let damaged = HeatsweepError("\(name): the file is damaged")
     guard let stored = try? JSONDecoder().decode([Stored].self, from: data), stored.count <= Self.maxCount(for: format)
     else {
@@ -268,5 +260,19 @@ package struct TrialExamples: Sendable, Equatable {
         heatmap: CompressedBytes(example.heatmap.squareRootBytes))
     }
     return try JSONEncoder.stable.encode(stored)
+  }
+}
+
+extension TrialExamples.Example {
+  /// - Parameter mask: `nil` for that of the image.
+  fileprivate init(
+    _ role: TrialExamples.Role, image: Int, in images: ImageDataset, slice: TrialExamples.SliceLabel? = nil,
+    mask: [UInt8]? = nil, heatmap: [Float]?
+  ) {
+    let format = images.format
+    self.init(
+      role: role, image: image, slice: slice, pixels: format.shown(pixels: images.bytes(of: image)),
+      mask: format.shown(mask: mask ?? images.mask(of: image)), hasMask: images.hasMask[image],
+      heatmap: heatmap.map(format.shown(map:)) ?? Array(repeating: 0, count: format.shown.pixelsPerImage))
   }
 }

@@ -47,12 +47,13 @@ final class ChunkRunner: Sendable {
     // The previous models are freed first, so that both sets are never in memory at once.
     latest.withLock { $0 = nil }
     let list = try JSONDecoder().decode([ChunkTask.Model].self, from: try session.data(named: task.models).contents())
+    let pool = WeightPool()
     let models = try list.enumerated().map { index, model in
       session.report(fraction: 0, description: "loading model \(index + 1)/\(list.count)")
       try model.trial.pinInstructionSet()
       let file = session.stagingDirectory.appending(path: "model.safetensors")
       try DurableFile.write(try session.data(named: model.digest).contents(), to: file.path)
-      return try model.trial.model(contentsOf: file, remoteData: session.remoteData)
+      return try model.trial.model(contentsOf: file, pool: pool, remoteData: session.remoteData)
     }
     latest.withLock { $0 = (task.models, models) }
     return models

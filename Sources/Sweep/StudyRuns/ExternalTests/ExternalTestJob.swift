@@ -41,7 +41,8 @@ package struct ExternalTestJob: Sendable {
     // A chunk's result gets a quarter of the maximum payload, as headroom for a last patient with many images.
     let bytesPerImage = records.count * ChunkPredictions.maxBytesPerImage(classCount: images.format.classes.count)
     let batchesPerChunk = max(1, images.count / Self.targetChunkCount / ImageBatch.size)
-    let size = min(batchesPerChunk * ImageBatch.size, Self.fullChunkSize, MessageLimits.payloadSize / 4 / bytesPerImage)
+    let fullSize = images.format.limited(Self.fullChunkSize)
+    let size = min(batchesPerChunk * ImageBatch.size, fullSize, MessageLimits.payloadSize / 4 / bytesPerImage)
     var chunks: [[Int]] = []
     for patient in images.imagesByPatient {
       if let last = chunks.indices.last, chunks[last].count < size {

@@ -20,7 +20,8 @@ extension StudyDirectory {
     let jobs = try study.experimentsByBaseName.compactMap { experiments -> ExternalTestJob? in
       let included = records.filter { $0.isIncluded && $0.trial.experiment.baseName == experiments[0].baseName }
       guard !included.isEmpty else { return nil }
-      let models = try included.map(model(of:))
+      let pool = WeightPool()
+      let models = try included.map { try model(of: $0, pool: pool) }
       let own = stored.filter { experiments.map(\.name).contains($0.experiment) }.compactMap(\.testImageHashes)
       var images = try ExternalImages(
         dataset.withAbsolutePath, for: experiments[0], testImages: ImageHashes(unionOf: own), datasets: datasets,

@@ -31,9 +31,11 @@ package struct EditedImageClassifier {
   ///   several threads.
   /// - Throws: `CancellationError`.
   func decisions(count: Int, edit: @escaping (_ position: Int) -> ImageDataset) throws -> [Decision] {
-    let batchSize = ImageBatch.size(for: models.flatMap(\.networks).map(\.network))
+    let networks = models.flatMap(\.networks).map(\.network)
+    let batchSize = ImageBatch.size(for: networks)
+    let sharedSize = ImageBatch.limited(ImageBatch.maxSize, pixels: networks[0].imageHeight * networks[0].imageWidth)
     // Shared features are computed for a chunk at a time, which batches of all sizes divide.
-    let chunkSize = shared == nil ? batchSize : ImageBatch.maxSize
+    let chunkSize = shared == nil ? batchSize : sharedSize
     var decisions: [Decision] = []
     try Prefetcher.forDefaultDevice.forEach(ImageBatch.ranges(count, size: chunkSize)) { chunk in
       chunk.map(edit)

@@ -67,7 +67,9 @@ struct ObjectSample {
     let candidates = Array(ImageOrder.interleaved(Array(byClass(shuffled).prefix(objectCount))).prefix(2 * objectCount))
     var parts: Set<Int> = []
     if let center {
-      let masks = candidates.map { center.pixels(of: $0, in: images).mask(in: images.format) }
+      // Without padding, all images share the memory of one mask.
+      let common = center.isPadded ? nil : center.pixels(of: 0, in: images).mask(in: images.format)
+      let masks = candidates.map { common ?? center.pixels(of: $0, in: images).mask(in: images.format) }
       objects = Dictionary(uniqueKeysWithValues: zip(candidates, masks))
     } else {
       parts = try findObjects(in: candidates, locate)
@@ -91,8 +93,8 @@ struct ObjectSample {
         unknown.append(image)
       }
     }
-    if let locate, !unknown.isEmpty {
-      for (image, object) in zip(unknown, try locate(unknown)) {
+    for range in images.format.batches(of: unknown.count) {
+      for (image, object) in zip(unknown[range], try locate?(Array(unknown[range])) ?? []) {
         objects[image] = object.map { RegionMap.likeliestRegion(in: $0.probabilities) }
         contrasts[image] = object?.contrast
       }

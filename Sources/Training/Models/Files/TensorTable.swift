@@ -52,13 +52,14 @@ package final class TensorTable: Sendable {
   /// - Parameter name: the name of the file, for error messages.
   /// - Throws: `WeightsError` if the file is damaged, or is no such file.
   package static func model<Model: Decodable>(
-    _: Model.Type, in file: Safetensors, name: String, pretrained: PretrainedWeights?
+    _: Model.Type, in file: Safetensors, name: String, pretrained: PretrainedWeights?, pool: WeightPool = WeightPool()
   ) throws -> Model {
     guard let description = file.metadata[descriptionKey] else {
       throw WeightsError("\(name): not a model that heatsweep has trained")
     }
     try ModelFormat.check(file.metadata, of: name)
-    let values = Dictionary(file.tensors.map { ($0.name, $0.tensor.value) }) { first, _ in first }
+    let tensors = file.tensors.map { ($0.name, pool.shared($0.tensor.value, name: $0.name)) }
+    let values = Dictionary(tensors) { first, _ in first }
     let decoder = JSONDecoder()
     decoder.userInfo[userInfoKey] = TensorTable(values, pretrained: pretrained)
     do {
@@ -112,11 +113,5 @@ package final class TensorTable: Sendable {
       throw WeightsError("the tensor \"\(key)\" has shape \(value.shape), expected \(shape)")
     }
     return value
-  }
-}
-
-extension Buffer {
-  fileprivate func hasSameContents(as other: Buffer) -> Bool {
-    self === other || withBytes { own in other.withBytes { own.elementsEqual($0) } }
   }
 }

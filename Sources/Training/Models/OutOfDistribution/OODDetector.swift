@@ -24,9 +24,7 @@ package struct OODDetector: Codable, Sendable {
     package static func all(in batch: ImageBatch, of source: PooledFeatures, by network: FittedNetwork) throws
       -> [Observation]
     {
-      try zip(source.values(in: batch, by: network), batch.images()).map { features, image in
-        Observation(features: features, contrast: image.contrast(of: 0))
-      }
+      try zip(source.values(in: batch, by: network), batch.contrasts()).map(Observation.init)
     }
   }
 
@@ -142,7 +140,7 @@ package struct OODDetector: Codable, Sendable {
 
 extension ImageDataset {
   /// Returns the standard deviation of an image's pixels, from -1 to 1, around the mean of their channel.
-  fileprivate func contrast(of index: Int) -> Float {
+  func contrast(of index: Int) -> Float {
     let values = pixels(of: index, channels: format.channels)
     let step = format.channels / 3
     // A gray pixel has its value three times. Subtracting the first pixel keeps a plain image at exactly 0.

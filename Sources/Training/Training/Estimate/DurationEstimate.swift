@@ -88,7 +88,8 @@ package struct DurationEstimate {
   /// Returns the time of a forward pass per image.
   private mutating func forwardSeconds(of network: Network, from start: Start) -> Double {
     if isNominal { return start.nominalSeconds(in: network) }
-    let count = min(start.maxBatchSize, ImageBatch.size)
+    let count = ImageBatch.limited(
+      min(start.maxBatchSize, ImageBatch.size), pixels: network.imageHeight * network.imageWidth)
     return measured("forward \(start)", of: network, imageCount: count) {
       let parameters = network.initialParameters(seed: 0)
       let input = Self.input(of: network, at: start, count: count)
@@ -106,7 +107,8 @@ package struct DurationEstimate {
     // A backward pass counts as two forward passes.
     if isNominal { return 3 * start.nominalSeconds(in: network) * factor }
     let batchSize = min(
-      settings.isLinearProbe ? trial.experiment.images.training : settings.batchSize, start.maxBatchSize)
+      settings.isLinearProbe ? trial.experiment.images.training : settings.batchSize,
+      trial.experiment.source.format.limited(start.maxBatchSize))
     // Only powers of two are measured, since a sweep may have many batch sizes.
     let count = 1 << (Int.bitWidth - 1 - max(batchSize, 1).leadingZeroBitCount)
     let seconds = measured(

@@ -66,7 +66,7 @@ private struct MemoryEstimate {
     let runsAllLayersAgain = trial.settings.mitigations.contains { $0.input == .allLayers }
     let layers = network.layers.dropFirst(runsAllLayersAgain ? 0 : network.featureLayerIndex + 1)
     let perImage = layers.reduce(0) { $0 + Double($1.shape.count) } * (runsAllLayersAgain ? 3 : 1)
-    let inference = Double(ImageBatch.size) * 3 * network.peakValueCount
+    let inference = Double(trial.experiment.source.format.limited(ImageBatch.size)) * 3 * network.peakValueCount
     return 4 * (Double(trial.settings.batchSize) * perImage + inference)
   }
 

@@ -96,8 +96,10 @@ package struct Tester {
   ///   - localizer: the one that has completed the masks of the training images; `nil` for none.
   func examples(of result: TestResult, _ input: BatchedImages, localizer: RegionLocalizer?) throws -> TrialExamples {
     var examples = try TrialExamples(of: result, on: input.images) { indices in
-      let request = HeatmapRequest(.hirescam, classes: indices.map { result.predictedClasses[$0] })
-      return try model.heatmaps([request], for: input.batch(indices))[0].map { $0?.pixels }
+      try input.images.format.batches(of: indices.count).flatMap { range in
+        let request = HeatmapRequest(.hirescam, classes: indices[range].map { result.predictedClasses[$0] })
+        return try model.heatmaps([request], for: input.batch(Array(indices[range])))[0].map { $0?.pixels }
+      }
     }
     let regions = try TrialExamples(regionsIn: input.images) { indices in
       let batch = input.batch(indices)
