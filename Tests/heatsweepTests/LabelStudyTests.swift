@@ -101,7 +101,10 @@ extension EndToEndTests {
       ])
       #expect(try partial.waitForExit() != 0 && partial.errors.contains("would be mixed with the new models"))
       let tested = try sandbox.rows("output/images.csv").filter { $0["file"] == "7.png" }
-      for model in [["output", "--arm", "baseline"], ["models"]] {
+      try sandbox.succeed("export", "output", "--arm", "baseline", "--output", "all.heatsweep")
+      let audits = try sandbox.succeed("test", "all.heatsweep", "new/labels.csv", "--patients", "none").output
+      #expect(names.allSatisfy { audits.contains("report: heatsweep-audit-all-labels/\($0)/") }, "\(audits)")
+      for model in [["output", "--arm", "baseline"], ["models"], ["all.heatsweep"]] {
         try sandbox.succeed(["predict"] + model + ["new/7.png", "--output", "p.csv", "--heatmaps", "maps"])
         let row = try sandbox.rows("p.csv")[0]
         for label in names {

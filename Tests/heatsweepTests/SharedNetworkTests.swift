@@ -1,4 +1,6 @@
+import Application
 import Datasets
+import Files
 import Foundation
 import Images
 import Models
@@ -11,6 +13,8 @@ import TestKit
 import Testing
 import Training
 import TrialTestKit
+
+private let python = Python.withModules("numpy", "onnx", "onnxruntime", "PIL")
 
 extension EndToEndTests {
   /// Several labels that train one network.
@@ -157,6 +161,80 @@ extension EndToEndTests {
       #expect(!sandbox.checkpoints("e-top-a-00").isEmpty)
       try run()
       #expect(try digests() == digests(in: "whole") && sandbox.results()["e-top-a-00"]?["attempts"] == "2")
+    }
+
+    /// Returns the probabilities of the labels for one image, and the predicted labels.
+    private func prediction(by model: String...) throws -> (probabilities: [Double], labels: String?) {
+      try sandbox.succeed(["predict"] + model + ["scans/7.png", "--output", "p.csv"])
+      let row = try sandbox.rows("p.csv")[0]
+      return (try Self.labels.map { try #require(row["probability_\($0)"].flatMap(Double.init)) }, row["predicted"])
+    }
+
+    /// Returns the number of times that a batch runs the layers before the heads.
+    private func passCount(of pipelines: [Pipeline]) -> Int {
+      let networks = pipelines.map(\.models[0].firstNetwork)
+      return networks.indices.count { index in
+        !networks[..<index].contains { $0.sharesOutput(of: $0.headInputIndex, with: networks[index]) }
+      }
+    }
+
+    @Test(arguments: [("{name: a}", 1), ("{name: a, balance: oversample}", 3)])
+    func `study, its folder and its one file predict the same, with a pass per network`(arm: String, count: Int) throws
+    {
+      try writeStudy(arms: arm, "epochs: 1")
+      try run()
+      let study = try StudyDirectory(sandbox.output)
+      let trained = try study.deployedPipelines(of: study.ensembles(experiment: nil, arm: "a"))
+      #expect(passCount(of: trained) == count)
+      let expected = try prediction(by: "output", "--arm", "a")
+      for path in ["models", "all.heatsweep"] {
+        try sandbox.succeed("export", "output", "--arm", "a", "--format", "heatsweep", "--output", path)
+        let found = try prediction(by: path)
+        #expect(Set(found.probabilities).count == 3 && found == expected)
+        let source = try ModelSource(path: sandbox.root.appending(path: path).path, options: .init()) { nil }
+        guard case .files(let files) = source else { throw HeatsweepError("\(path) is read as a study") }
+        #expect(passCount(of: files.map(\.pipeline)) == count)
+        #expect(files.allSatisfy { $0.pipeline.trainingImages.count == 0 && $0.pipeline.trainingImages.isIncomplete })
+      }
+      let file = sandbox.root.appending(path: "all.heatsweep")
+      let kernels = try Safetensors(contentsOf: file).tensors.filter { $0.tensor.shape == [3, 3, 1, 8] }
+      #expect(kernels.count == count)
+      let hashes = try PrivateHashes.read(for: file) { try sha256(Data(contentsOf: file)) }
+      #expect(hashes == ImageHashes(unionOf: trained.map(\.trainingImages)))
+      let error = #expect(throws: WeightsError.self) { try Pipeline(contentsOf: file) }
+      #expect(error?.description.contains("found those of 3 labels; export one with --experiment") == true)
+      try [trained[0], trained[0]].write(to: file)
+      let twice = try sandbox.start(["predict", "all.heatsweep", "scans/7.png"])
+      #expect(try twice.waitForExit() != 0 && twice.errors.contains("expected one model for each label"))
+    }
+
+    @Test(.integration(if: python != nil, "needs Python with numpy, onnx, onnxruntime and Pillow"))
+    func `one ONNX file has the layers once, and predicts all labels as the study does`() throws {
+      struct Output: Decodable {
+        let probabilities: [Double]
+        let labels: String
+        let convolutions: Int
+      }
+      try writeStudy("epochs: 4")
+      try run()
+      try sandbox.succeed("export", "output", "--output", "all.onnx")
+      let script = """
+        import json, numpy, onnx, onnxruntime
+        from PIL import Image
+        onnx.checker.check_model("all.onnx", full_check=True)
+        session = onnxruntime.InferenceSession("all.onnx")
+        labels = json.loads(session.get_modelmeta().custom_metadata_map["labels"])
+        probabilities, predicted = session.run(None, {"image": numpy.atleast_3d(Image.open("scans/7.png"))})
+        print(json.dumps({
+            "probabilities": [float(probabilities[labels.index(name)]) for name in \(Self.labels)],
+            "labels": "|".join(name for name, flag in zip(labels, predicted) if flag),
+            "convolutions": sum(node.op_type == "Conv" for node in onnx.load("all.onnx").graph.node)}))
+        """
+      let outcome = try #require(python).run(["-c", script], in: sandbox.root)
+      try #require(outcome.status == 0, "\(outcome.errors)")
+      let (found, expected) = try (outcome.decoded(as: Output.self), prediction(by: "output"))
+      #expect(zip(found.probabilities, expected.probabilities).allSatisfy { abs($0 - $1) < 1e-3 })
+      #expect(found.labels == expected.labels && found.convolutions == 2)
     }
 
     @Test func `label that is added later gets a network of its own, and changes no result`() throws {

@@ -28,7 +28,8 @@ extension Trial {
   /// - Parameter remoteData: see `WeightsCache.weights(for:remoteData:)`.
   /// - Throws: `WeightsError` if the file is damaged, or if the pretrained weights are missing.
   package func model(
-    contentsOf url: URL, pool: WeightPool = WeightPool(), remoteData: (_ name: String) throws -> RemoteData? = { _ in nil }
+    contentsOf url: URL, pool: WeightPool = WeightPool(),
+    remoteData: (_ name: String) throws -> RemoteData? = { _ in nil }
   ) throws -> TrainedModel {
     try model(
       contentsOf: url, pool: pool, pretrained: { try WeightsCache.shared.weights(for: self, remoteData: remoteData) })

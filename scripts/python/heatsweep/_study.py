@@ -186,7 +186,7 @@ class Study:
         return self
 
     def export(self, path: PathLike, **options: Any) -> pathlib.Path:
-        """Does what `heatsweep export` does: with several labels, `path` is a folder that gets a file for each."""
+        """Does what `heatsweep export` does: several labels go into one .onnx or .heatsweep file, or into a folder."""
         return export(self.directory, path, options)
 
     def to_mlflow(

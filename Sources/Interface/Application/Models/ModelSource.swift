@@ -48,7 +48,8 @@ package enum ModelSource {
         guard !Pipeline.isExport(onnx: onnx) else { throw HeatsweepError("\(path): \(ImportedNetwork.ownFileError)") }
         let network = try ThirdPartyNetwork(onnx, name: path, options: options, defaultClasses: defaultClasses)
         let classifiers = try network.classifiers(isOutputNamed: options.output != nil)
-        self = .files(try classifiers.map { File(pipeline: try $0.pipeline(), path: path, thirdParty: $0, isShared: true) })
+        self = .files(
+          try classifiers.map { File(pipeline: try $0.pipeline(), path: path, thirdParty: $0, isShared: true) })
         Logger.console.log(level: .notice, lines: network.notes)
         return
       }

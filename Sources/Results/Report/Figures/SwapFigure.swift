@@ -26,7 +26,8 @@ struct SwapFigure {
         let prediction = "\(outcome): \(className(label.predictedClass))"
         let background = label.backgroundClass.map { "\(noun) of \(className($0))" } ?? "original"
         return try ImageGrid.Item(
-          example.pixels, format.shown, label: prediction, description: "test image \(image), \(background), \(prediction)")
+          example.pixels, format.shown, label: prediction,
+          description: "test image \(image), \(background), \(prediction)")
       }
       let title = "\(className(versions[0].label.trueClass)): original, own class’s \(noun), another’s"
       return ImageGrid(title: title, format: format.shown, items: items, columns: 3, imageWidth: 168).panel

@@ -34,7 +34,8 @@ extension Pipeline {
   package init(_ file: Safetensors, name: String) throws {
     let all = try Self.all(in: file, name: name, pool: WeightPool())
     guard all.count == 1 else {
-      throw WeightsError("\(name): expected one model, found those of \(all.count) labels; export one with --experiment")
+      throw WeightsError(
+        "\(name): expected one model, found those of \(all.count) labels; export one with --experiment")
     }
     self = all[0]
   }
@@ -51,7 +52,9 @@ extension Pipeline {
     // The file does not say which of its models has learned from an image.
     let hashes = try ImageHashes(metadata: file.metadata, of: name)
     for (index, pipeline) in all.enumerated() {
-      if let reason = pipeline.preprocessing.rejectionReason { throw WeightsError("\(name): \(reason); export it again") }
+      if let reason = pipeline.preprocessing.rejectionReason {
+        throw WeightsError("\(name): \(reason); export it again")
+      }
       guard !pipeline.models.isEmpty, pipeline.models.allSatisfy({ $0.fits(pipeline.preprocessing.format) }) else {
         throw WeightsError("\(name): the networks do not fit the images or the classes")
       }

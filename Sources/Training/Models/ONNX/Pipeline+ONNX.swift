@@ -79,7 +79,8 @@ extension [Pipeline] {
     let values = map { $0.onnxValues(of: images, crops: &crops) }
     let axis: ONNXGraph.Attributes = ["axis": .integer(1)]
     // The second class is the label.
-    let probabilities = values.map { $0.logits("Softmax")("Gather", [1], with: axis) }.combined(by: "Concat", with: axis)
+    let probabilities = values.map { $0.logits("Softmax")("Gather", [1], with: axis) }.combined(
+      by: "Concat", with: axis)
     let predicted = values.map { $0.scores("ArgMax", with: axis) }.combined(by: "Concat", with: axis)
     self[0].output("probabilities", probabilities, .float, ["\(count)"], "The calibrated probability of each label")
     self[0].output("predicted", predicted, .int64, ["\(count)"], "1 for each label that exceeds its threshold, else 0")

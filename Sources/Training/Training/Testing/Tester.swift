@@ -145,7 +145,12 @@ package struct Tester {
     let explainer = Explainer(fitted.network, fitted.parameters)
     let pixels = images.tensor([image], channels: fitted.network.imageChannels).reshaped(fitted.network.inputShape)
     var explained = heatmap
-    explained.prediction = (pixels, { explainer.probabilities($0, of: predictedClass) })
+    func probabilities(of edited: Tensor) -> [Double] {
+      images.format.batches(of: edited.shape[0]).flatMap {
+        explainer.probabilities(edited.sliced($0, axis: 0), of: predictedClass)
+      }
+    }
+    explained.prediction = (pixels, probabilities)
     let slowMetrics = slowMethodTime.measure { explained.metrics(areSlow: true) }
     return metrics.merging(slowMetrics) { $1 }
   }
