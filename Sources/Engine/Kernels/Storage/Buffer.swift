@@ -29,8 +29,9 @@ package final class Buffer: @unchecked Sendable {
     precondition(count >= 0, "a buffer's count must not be negative")
     self.count = count
     deviceMemory = nil
-    capacity = BufferPool.capacity(for: count)
-    pointer = BufferPool.acquire(capacity: capacity).bindMemory(to: Float.self, capacity: capacity)
+    let block = BufferPool.acquire(capacity: BufferPool.capacity(for: count))
+    capacity = block.capacity
+    pointer = block.pointer.bindMemory(to: Float.self, capacity: capacity)
   }
 
   /// Creates a buffer for elements that a device has computed or copied.
@@ -185,22 +186,29 @@ enum BufferPool {
     return (count + step - 1) / step * step
   }
 
-  static func acquire(capacity: Int) -> UnsafeMutableRawPointer {
-    let block = free.withLock { lists in
-      if let reused = lists.blocks[capacity]?.popLast() { return Block(pointer: reused) }
-      return Block(pointer: lists.allocate(byteCount: capacity * MemoryLayout<Float>.stride))
+  /// Returns a block with at least this capacity. A large request also takes a larger block, since each size of a batch,
+  /// such as that of an epoch's last one, would otherwise keep memory of its own.
+  static func acquire(capacity: Int) -> Block {
+    let maxCapacity = capacity * MemoryLayout<Float>.stride < hugePageSize ? capacity : 2 * capacity
+    return free.withLock { lists in
+      var size = capacity
+      while size <= maxCapacity {
+        if let reused = lists.blocks[size]?.popLast() { return Block(pointer: reused, capacity: size) }
+        size = Self.capacity(for: size + 1)
+      }
+      return Block(pointer: lists.allocate(byteCount: capacity * MemoryLayout<Float>.stride), capacity: capacity)
     }
-    return block.pointer
   }
 
   static func release(_ pointer: UnsafeMutableRawPointer, capacity: Int) {
-    let block = Block(pointer: pointer)
+    let block = Block(pointer: pointer, capacity: capacity)
     free.withLock { $0.blocks[capacity, default: []].append(block.pointer) }
   }
 
   /// A block of memory that is passed into or out of the lock. The type is `@unchecked Sendable`, since a block has a
   /// single owner.
-  private struct Block: @unchecked Sendable {
+  struct Block: @unchecked Sendable {
     let pointer: UnsafeMutableRawPointer
+    let capacity: Int
   }
 }
