@@ -186,7 +186,7 @@ enum BufferPool {
     return (count + step - 1) / step * step
   }
 
-  /// Returns a block with at least this capacity. A large request also takes a larger block, since each size of a batch,
+  /// Returns a block with at least this capacity. A large request also takes a larger block, since each batch size,
   /// such as that of an epoch's last one, would otherwise keep memory of its own.
   static func acquire(capacity: Int) -> Block {
     let maxCapacity = capacity * MemoryLayout<Float>.stride < hugePageSize ? capacity : 2 * capacity
