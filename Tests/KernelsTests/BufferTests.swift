@@ -15,6 +15,12 @@ import Testing
     #expect(second[0] == 2 && second[count - 1] == 2)
   }
 
+  @Test func `large block is reused for a smaller batch, but not for a small part of it`() {
+    let first = { UInt(bitPattern: Buffer(uninitialized: 400_000_000).pointer) }()
+    #expect(UInt(bitPattern: Buffer(uninitialized: 150_000_000).pointer) != first)
+    #expect(UInt(bitPattern: Buffer(uninitialized: 250_000_000).pointer) == first)
+  }
+
   @Test func `buffers of any size are disjoint and aligned`() {
     let buffers = (0..<200).map { Buffer(repeating: Float($0), count: $0) }
     for (value, buffer) in buffers.enumerated() {

@@ -1,3 +1,4 @@
+import Evaluation
 import Images
 import Models
 import Networks
@@ -46,6 +47,7 @@ private struct MemoryEstimate {
   init(of trial: Trial, maxFeatureBytes: Int) {
     let format = trial.experiment.source.format
     data = Self.bytesPerImage * trial.imageCount + Double(ImageSets.Source(of: trial).generatedBytes)
+    data += Self.editedData(of: trial)
     let inference = min(Double(ImageBatch.maxSize * 3 * format.pixelsPerImage), ImageBatch.maxValueCount)
     let batch = max(Double(trial.settings.batchSize * 3 * format.pixelsPerImage), inference)
     prefetched = 4 * Double(Prefetcher.maxThreads + 1) * batch
@@ -68,6 +70,16 @@ private struct MemoryEstimate {
     let perImage = layers.reduce(0) { $0 + Double($1.shape.count) } * (runsAllLayersAgain ? 3 : 1)
     let inference = Double(trial.experiment.source.format.limited(ImageBatch.size)) * 3 * network.peakValueCount
     return 4 * (Double(trial.settings.batchSize) * perImage + inference)
+  }
+
+  /// Returns the size of both versions of a cue's images, and of the objects of the swap test, which samples up to
+  /// twice its number from the test images and again from the training images.
+  private static func editedData(of trial: Trial) -> Double {
+    let source = trial.experiment.source
+    let sampleSize = Double(EditContext.maxSampleSize)
+    let objectCount = source.region.centerBox == nil ? min(trial.imageCount, 4 * sampleSize) : 0
+    return min(trial.imageCount, sampleSize / 4) * Double(source.format.recordSize)
+      + objectCount * Double(source.format.pixelsPerImage)
   }
 
   /// Returns the size of the inputs of linear classifiers, and of the features, crops and regions that are not in
