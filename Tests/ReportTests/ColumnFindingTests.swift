@@ -222,9 +222,7 @@ import TrialResults
       study.datasets[0].folds[fold].patientNames = []
     }
     var dataset = try #require(study.study.experiments[0].source.customDataset)
-    let text = "experiments: [{name: e, data: {table: birds.csv, columns: {label: y}}}]"
-    let source = try StudyFile.parse(text: "name: s\narms: [{name: a}]\n" + text, name: "s.yaml").experiments[0]
-      .source
+    let source = try ImageSource(data: "{table: birds.csv, columns: {label: y}}", format: dataset.format)
     dataset.settings.source = try #require(source.customDataset).settings.source
     dataset.format.classes = ["0", "1"]
     study.study.experiments[0].source = .custom(dataset)

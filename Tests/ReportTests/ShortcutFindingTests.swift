@@ -52,21 +52,8 @@ import TrialResults
 
   /// A custom dataset with two classes and masks.
   static func photos(_ codes: String, _ segments: [Segment]) throws -> ImageSource {
-    let text = """
-      name: photos
-      seed: 1
-      epochs: 1
-      batch_size: 4
-      trials_per_arm: 1
-      learning_rate: 1e-3
-      arms: [{name: plain}]
-      experiments: [{name: photos, data: {table: images.csv\(codes)}}]
-      """
-    var source = try StudyFile.parse(text: text, name: "study.yaml").experiments[0].source
-    guard case .custom(var files) = source else { return source }
-    files.format = ImageFormat(height: 96, width: 96, classes: ["benign", "malignant"], segments: segments)
-    source = .custom(files)
-    return source
+    let format = ImageFormat(height: 96, width: 96, classes: ["benign", "malignant"], segments: segments)
+    return try ImageSource(data: "{table: images.csv\(codes)}", format: format)
   }
 
   static func stamps() throws -> ImageSource {

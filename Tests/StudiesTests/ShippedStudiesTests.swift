@@ -1,4 +1,5 @@
 import Attribution
+import Documents
 import Foundation
 import Mitigations
 import Networks
@@ -59,8 +60,8 @@ import TrialTestKit
       .filter { $0.pathExtension == "yaml" }
     #expect(files.count >= 7)
     for file in files {
-      let study = try StudyFile.parse(text: String(contentsOf: file, encoding: .utf8), name: file.lastPathComponent)
-      #expect(study.question?.hasSuffix("?") == true, "\(file.lastPathComponent)")
+      let question = try StudyFile(path: file.path).root.node.fields?.first { $0.name.text == "question" }
+      #expect(question?.value.text?.hasSuffix("?") == true, "\(file.lastPathComponent)")
     }
   }
 
@@ -70,15 +71,21 @@ import TrialTestKit
     var texts = try files.filter { $0.pathExtension == "yaml" }.map { try String(contentsOf: $0, encoding: .utf8) }
     texts += try DocumentationPage.all().flatMap { $0.code(in: "yaml") }.filter { $0.lines.contains("experiments:") }
       .map(\.text)
+    func field(_ name: String, of node: YAMLNode?) -> YAMLNode? { node?.fields?.first { $0.name.text == name }?.value }
+    var count = 0
     for text in texts {
-      let study = try StudyFile.parse(text: text, name: "study.yaml")
-      for arm in study.experiments.flatMap(\.arms) {
+      let experiments = field("experiments", of: try StudyFile(text: text, name: "study.yaml").root.node)?.list ?? []
+      for arm in experiments.flatMap({ field("arms", of: $0)?.list ?? [] }) {
+        let mitigation = field("mitigation", of: arm).map { $0.list?.first ?? $0 }
         let type =
-          arm.settings.mitigations.first.map { $0.type.formula == nil ? $0.type.name : "formula" } ?? "baseline"
-        let isRecommended = !arm.settings.recommendation.isEmpty && ["recommended", "center"].contains(arm.name)
-        #expect(arm.name.hasPrefix(type) || isRecommended, "\(study.name)")
+          field("formula", of: mitigation) == nil
+          ? (field("type", of: mitigation) ?? mitigation)?.text ?? "baseline" : "formula"
+        let name = try #require(field("name", of: arm)?.text)
+        #expect(name.hasPrefix(type) || type == "recommended", "\(name)")
+        count += 1
       }
     }
+    #expect(count > 20)
   }
 
   /// Parses a study whose weights are not in the repository.
@@ -89,7 +96,7 @@ import TrialTestKit
     #expect(study.experiments.map(\.source.syntheticDataset) == [.size, .tag])
     for experiment in study.experiments {
       #expect(experiment.arms[0].settings.model == .vgg16)
-      #expect(experiment.arms[0].settings.weights?.path == "timm/vgg16.tv_in1k")
+      #expect(experiment.arms[0].settings.weights?.title == "vgg16.tv_in1k")
       #expect(experiment.images == ImageCounts(training: 10_000, validation: 3000, test: 300))
       #expect(experiment.minValidationAccuracy == 0.95)
       #expect(experiment.arms.allSatisfy { $0.settings.optimizer == .adam })

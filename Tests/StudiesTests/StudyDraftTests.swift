@@ -72,7 +72,7 @@ import Testing
       let edited = text.replacing("# region: attention", with: "region: attention")
         .replacing("# - {name: cam_variance", with: "- {name: cam_variance").replacing(
           "swap_test: never", with: "swap_test: auto")
-      let experiment = try StudyFile.parse(text: edited, name: "photos.yaml").experiments[0]
+      let experiment = try StudyFile.parse(text: edited, name: "photos.yaml", withStandInsIn: directory).experiments[0]
       #expect(
         experiment.arms.map(\.name) == ["baseline", "cam_variance"] && edited.contains("\n      region: attention"))
     }
@@ -134,20 +134,25 @@ import Testing
       }
       let draft = try StudyDraft(folder: folder, directory: directory)
       #expect(draft.notes.contains { $0.hasPrefix("in one class, the median image has only \(side) pixels") })
-      let source = try StudyFile.parse(text: draft.text, name: "photos.yaml").experiments[0].source
+      let source = try StudyFile.parse(text: draft.text, name: "photos.yaml", withStandInsIn: directory).experiments[0]
+        .source
       #expect(source.customDataset?.settings.maxResolution == (side == 100 ? 100 : nil))
+    }
+  }
+
+  private func writeCounterexamples(in directory: URL) throws {
+    for number in 0..<12 {
+      let path = "reversed/\(number % 2 == 0 ? "cat" : "dog")/\(number).png"
+      // Stripes of different widths.
+      try write(
+        (0..<120 * 160).map { $0 % 160 / (number + 5) % 2 == 0 ? 200 : 50 }, to: directory.appending(path: path))
     }
   }
 
   @Test func `last layer is trained on counterexamples`() throws {
     try withPhotos { directory in
       let photos = directory.appending(path: "photos")
-      for number in 0..<12 {
-        let path = "reversed/\(number % 2 == 0 ? "cat" : "dog")/\(number).png"
-        // Stripes of different widths.
-        try write(
-          (0..<120 * 160).map { $0 % 160 / (number + 5) % 2 == 0 ? 200 : 50 }, to: directory.appending(path: path))
-      }
+      try writeCounterexamples(in: directory)
       let options = StudyDraft.Options(model: "compact", counterexamples: "reversed")
       let draft = try StudyDraft(folder: photos, directory: directory, options: options)
       #expect(
@@ -206,10 +211,11 @@ import Testing
       let folder = directory.appending(path: "photos")
       let draft = try StudyDraft(folder: folder, directory: directory)
       #expect(draft.text.hasPrefix("# Written by `heatsweep run photos` for 12 images of 2 classes."))
-      let experiment = try StudyFile.parse(text: draft.text, name: "photos.yaml").experiments[0]
+      let experiment = try StudyFile.parse(text: draft.text, name: "photos.yaml", withStandInsIn: directory)
+        .experiments[0]
       #expect(
         experiment.arms[0].settings.model == .named("dinov2_small")
-          && experiment.arms[0].settings.weights?.path == "facebook/dinov2-small")
+          && experiment.arms[0].settings.weights?.title == "dinov2-small")
       #expect(experiment.arms[0].settings.trainableLayers == .head)
 
       let other = StudyDraft.Options(model: "resnet18", epochs: 30)
@@ -217,18 +223,19 @@ import Testing
       #expect(text.hasPrefix("# Written by `heatsweep run photos --model resnet18 --epochs 30`"))
       // The sides are multiples of 32 pixels, in the shape of the images.
       #expect(text.contains("size: [192, 256] "), "\(text)")
-      let resnet = try StudyFile.parse(text: text, name: "photos.yaml").experiments[0]
-      #expect(resnet.arms[0].settings.weights?.path == "timm/resnet18.a1_in1k" && resnet.arms[0].settings.epochs == 30)
+      let resnet = try StudyFile.parse(text: text, name: "photos.yaml", withStandInsIn: directory).experiments[0]
+      #expect(resnet.arms[0].settings.weights?.title == "resnet18.a1_in1k" && resnet.arms[0].settings.epochs == 30)
     }
   }
 
   @Test(arguments: [nil, 20], [nil, "reversed"])
   func `arms differ only in their mitigations, whatever the options`(epochs: Int?, counterexamples: String?) throws {
     try withPhotos { directory in
+      try writeCounterexamples(in: directory)
       let options = StudyDraft.Options(epochs: epochs, counterexamples: counterexamples)
       let draft = try StudyDraft(folder: directory.appending(path: "photos"), directory: directory, options: options)
       let text = draft.text.replacing("# - {name: ", with: "- {name: ")
-      let arms = try StudyFile.parse(text: text, name: "photos.yaml").experiments[0].arms
+      let arms = try StudyFile.parse(text: text, name: "photos.yaml", withStandInsIn: directory).experiments[0].arms
       #expect(arms.count > 1 && arms.dropFirst().allSatisfy { $0.differingSettings(from: arms[0]) == ["mitigation"] })
       #expect(arms[0].settings.isLinearProbe == (epochs == nil))
       #expect(text.contains("\nrefit: false") == (epochs == nil && counterexamples != nil))

@@ -35,7 +35,7 @@ import TrialTestKit
         name: overrides
         seed: 18446744073709551615
         model: vgg16
-        weights: first.safetensors
+        weights: vgg16.safetensors
         images: {training: 16, validation: 8, test: 4}
         epochs: 1
         batch_size: 4
@@ -77,7 +77,7 @@ import TrialTestKit
     let inherits = study.experiments[0]
     #expect(inherits.arms[0].settings.model == .vgg16)
     #expect(inherits.source.syntheticDataset == .corner)
-    #expect(inherits.arms[0].settings.weights == WeightsFile(path: "first.safetensors", digest: "0"))
+    #expect(inherits.arms[0].settings.weights?.title == "vgg16.safetensors")
     #expect(inherits.minValidationAccuracy == 0)
     var shared = Arm(
       name: "shared", classificationLoss: .meanSquaredError,
@@ -86,7 +86,8 @@ import TrialTestKit
       learningRateSchedule: LearningRateSchedule(warmupRatio: 0, decay: .cosine), epochs: 1, batchSize: 4)
     shared.settings.model = .vgg16
     shared.settings.classWeights = .balanced
-    shared.settings.weights = WeightsFile(path: "first.safetensors", digest: "0")
+    shared.settings.weights = inherits.arms[0].settings.weights
+    shared.settings.inputNormalization = inherits.arms[0].settings.inputNormalization
     #expect(inherits.arms == [shared])
     let overrides = study.experiments[1]
     #expect(overrides.arms[0].settings.model == .compact)

@@ -129,7 +129,7 @@ struct SweepTests {
     let swept = try study(
       """
       model: {layers: [conv 3x3x8, pool, global average, dense 4]}
-      weights: w.safetensors
+      weights: small.safetensors
       trainable_layers: head
       optimizer: [lbfgs, sgd]
       epochs: [1, 2]

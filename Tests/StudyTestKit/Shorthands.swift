@@ -1,6 +1,8 @@
 import Attribution
+import DatasetSources
 import Datasets
 import Demos
+import Documents
 import Foundation
 import Images
 import Mitigations
@@ -11,9 +13,16 @@ import TrialResults
 
 extension StudyFile {
   /// Returns the study of a text.
-  /// - Parameter directory: the base of relative paths.
-  package static func parse(text: String, name: String, directory: URL = URL(filePath: ".")) throws -> Study {
-    try StudyFile(text: text, name: name, directory: directory).resolved(with: DatasetStore())
+  /// - Parameter directory: the base of relative paths; `nil` for one that has only `StandInWeights`.
+  package static func parse(text: String, name: String, directory: URL? = nil) throws -> Study {
+    guard let directory else { return try parse(text: text, name: name, withStandInsIn: StandInWeights.directory) }
+    return try StudyFile(text: text, name: name, directory: directory).resolved(with: DatasetStore())
+  }
+
+  package static func parse(text: String, name: String, withStandInsIn directory: URL) throws -> Study {
+    let file = try StudyFile(text: text, name: name, directory: directory)
+    try StandInWeights.write(for: file)
+    return try file.resolved(with: DatasetStore())
   }
 
   /// Returns the resolved study of a file, or a subset of it, and its text.
@@ -41,6 +50,15 @@ extension ImageSets {
 }
 
 extension ImageSource {
+  /// Creates a dataset without images from the field `data` of a study file.
+  package init(data: String, format: ImageFormat) throws {
+    let settings = try DatasetSettings(
+      DocumentField(document: data, file: "study.yaml", expected: "data"), directory: nil)
+    let count = ImageCounts.maxCount
+    let counts = ImageCounts(training: count, validation: count, test: count)
+    self = .custom(CustomDataset(settings: settings, seed: 1, format: format, counts: counts, digest: ""))
+  }
+
   package static func synthetic(_ dataset: SyntheticDataset, shortcutStrength: Double?) -> ImageSource {
     .generated(.cardiac(CardiacImages(dataset, shortcutStrength: shortcutStrength)))
   }

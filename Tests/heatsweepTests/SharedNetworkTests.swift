@@ -76,7 +76,7 @@ extension EndToEndTests {
               root: scans
               images: "{id}.png"
               masks: "masks/{label}/{id}.png"
-              table: labels.csv
+              table: scans/labels.csv
               columns: {id: image}
               patients: none
               labels: \(labels)
