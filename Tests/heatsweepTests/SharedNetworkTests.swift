@@ -178,7 +178,7 @@ extension EndToEndTests {
       }
     }
 
-    @Test(arguments: [("{name: a}", 1), ("{name: a, balance: oversample}", 3)])
+    @Test(arguments: [("{name: a}", 1), ("{name: a, mitigation: background_exchange}", 3)])
     func `study, its folder and its one file predict the same, with a pass per network`(arm: String, count: Int) throws
     {
       try writeStudy(arms: arm, "epochs: 1")
