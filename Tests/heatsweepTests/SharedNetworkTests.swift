@@ -164,10 +164,11 @@ extension EndToEndTests {
     }
 
     /// Returns the probabilities of the labels for one image, and the predicted labels.
-    private func prediction(by model: String...) throws -> (probabilities: [Double], labels: String?) {
+    private func prediction(by model: String...) throws -> (probabilities: [Double], labels: Set<String>) {
       try sandbox.succeed(["predict"] + model + ["scans/7.png", "--output", "p.csv"])
       let row = try sandbox.rows("p.csv")[0]
-      return (try Self.labels.map { try #require(row["probability_\($0)"].flatMap(Double.init)) }, row["predicted"])
+      let probabilities = try Self.labels.map { try #require(row["probability_\($0)"].flatMap(Double.init)) }
+      return (probabilities, Set(row["predicted", default: ""].split(separator: "|").map(String.init)))
     }
 
     /// Returns the number of times that a batch runs the layers before the heads.
@@ -212,7 +213,7 @@ extension EndToEndTests {
     func `one ONNX file has the layers once, and predicts all labels as the study does`() throws {
       struct Output: Decodable {
         let probabilities: [Double]
-        let labels: String
+        let labels: Set<String>
         let convolutions: Int
       }
       try writeStudy("epochs: 4")
@@ -227,7 +228,7 @@ extension EndToEndTests {
         probabilities, predicted = session.run(None, {"image": numpy.atleast_3d(Image.open("scans/7.png"))})
         print(json.dumps({
             "probabilities": [float(probabilities[labels.index(name)]) for name in \(Self.labels)],
-            "labels": "|".join(name for name, flag in zip(labels, predicted) if flag),
+            "labels": [name for name, flag in zip(labels, predicted) if flag],
             "convolutions": sum(node.op_type == "Conv" for node in onnx.load("all.onnx").graph.node)}))
         """
       let outcome = try #require(python).run(["-c", script], in: sandbox.root)
