@@ -66,13 +66,14 @@ struct CoordinatorLab {
 
   /// Sends a result for an attempt, by default the one leased to the worker, and requests the next trial.
   @discardableResult
-  mutating func finish(_ name: String, _ attempt: TrialAttempt? = nil, digest: String = "d") throws
+  mutating func finish(_ name: String, _ attempt: TrialAttempt? = nil, digest: String = "d", kind: ResultKind = .done)
+    throws
     -> CoordinatorActions
   {
     let attempt = try #require(attempt ?? self.attempt(name))
     let request = nextRequest(name)
     let report = ResultReport(
-      attempt: attempt, requestNumber: request, digest: digest, kind: .done, payload: Data(digest.utf8))
+      attempt: attempt, requestNumber: request, digest: digest, kind: kind, payload: Data(digest.utf8))
     return send(.result(report), from: name) + requestTrial(name)
   }
 

@@ -26,4 +26,10 @@ struct PeerTests {
     lab.join("d")
     #expect(Set(assigned(in: lab) + [lab.attempt("d")?.trialNumber]) == [1, 3, nil])
   }
+
+  @Test func `only the next peer takes the place of a pruned one`() throws {
+    var lab = lab
+    try lab.finish("a", kind: .pruned)
+    #expect(Set(assigned(in: lab)) == [1, 3, nil])
+  }
 }

@@ -238,6 +238,33 @@ extension EndToEndTests {
       #expect(found.labels == expected.labels && found.convolutions == 2)
     }
 
+    private func trains(_ id: String) -> Bool {
+      !sandbox.text("output/logs/trials/\(id).log").contains("taking the network of")
+    }
+
+    @Test func `network is trained again if all its labels are retried`() throws {
+      try writeStudy("epochs: 1")
+      try run()
+      let ids = Self.labels.map { "e-\($0)-a-00" }
+      try sandbox.succeed(["run", "output", "--workers", "2"] + ids.flatMap { ["--retry", $0] })
+      #expect(ids.map(trains) == [true, false, false])
+    }
+
+    @Test func `copies of an image count as images`() throws {
+      let lines = sandbox.text("scans/labels.csv").split(separator: "\n")
+      for number in 0..<240 {
+        try FileManager.default.copyItem(
+          at: sandbox.root.appending(path: "scans/\(number).png"),
+          to: sandbox.root.appending(path: "scans/c\(number).png"))
+      }
+      try sandbox.write((lines + lines.dropFirst().map { "c\($0)" }).joined(separator: "\n"), to: "scans/labels.csv")
+      try writeStudy("epochs: 8")
+      try sandbox.write(sandbox.text("study.yaml").replacing(/\ +masks: .*\n/, with: ""), to: "study.yaml")
+      try run()
+      let accuracies = try StudyDirectory(sandbox.output).records.map { $0.result?.epochs.last?.trainingAccuracy ?? 0 }
+      #expect(accuracies.count == 3 && accuracies.allSatisfy { $0 > 0.9 }, "\(accuracies)")
+    }
+
     @Test func `label that is added later gets a network of its own, and changes no result`() throws {
       try writeStudy(labels: "[top, bottom]", "epochs: 1")
       try run()
@@ -270,6 +297,9 @@ extension EndToEndTests {
       let records = try StudyDirectory(sandbox.output).records
       #expect(records.count == 18 && records.allSatisfy { [.done, .pruned].contains($0.state) })
       #expect(records.count(where: \.trial.isFinal) == 3)
+      let finished = records.filter { $0.state == .done && !$0.trial.isFinal }
+      try #require(finished.count > Set(finished.map(\.trial.replicate)).count)
+      #expect(finished.count { trains($0.trial.id) } == Set(finished.map(\.trial.replicate)).count)
     }
   }
 }

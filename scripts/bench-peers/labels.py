@@ -3,7 +3,7 @@
 
     labels.py ODIR [shared] [one] [separate] [pytorch] [--heatsweep PROGRAM] [--seeds N]
 
-ODIR is a folder with `preprocessed_images` and `full.csv` of ODIR-5K (Peking University and Shanggong Medical
+ODIR is a folder with `preprocessed_images` and `full_df.csv` of ODIR-5K (Peking University and Shanggong Medical
 Technology), and gets the results. The labels are the most frequent keywords of an eye. Prints the mean AUROC, and the
 CPU time of training and of `predict` on one core. Needs Pillow, PyTorch, timm and scikit-learn.
 """
@@ -41,7 +41,7 @@ def prepare(folder: Path) -> tuple[list[str], Rows]:
     (folder / "small").mkdir(exist_ok=True)
     generator = random.Random(0)
     eyes = []
-    for patient in read_rows(folder / "full.csv"):
+    for patient in read_rows(folder / "full_df.csv"):
         split = generator.choices(["training", "validation", "test"], [55, 10, 35])[0]
         for side in ["Left", "Right"]:
             source = folder / "preprocessed_images" / patient[f"{side}-Fundus"]

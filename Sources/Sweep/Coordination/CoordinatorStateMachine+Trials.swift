@@ -132,7 +132,9 @@ extension CoordinatorStateMachine {
 
   private func waitsForPeer(_ number: Int) -> Bool {
     let peers = configuration.peers(number).compactMap(trials.find)
-    return !peers.contains { $0.state == .done } && peers.contains { $0.number < number && !$0.state.isFinal }
+    // A trial that was pruned or has diverged leaves nothing to share.
+    return !peers.contains { $0.state == .done && $0.stored.resultKind == .done }
+      && peers.contains { $0.number < number && !$0.state.isFinal }
   }
 
   /// Lets the trials that are compared with this one be trained on the same kind of device.

@@ -50,6 +50,9 @@ final class StudyWorkload: Workload {
   /// The numbers of the trials that had a result before this run. Users may rely on their models, which therefore stay.
   private let earlierTrials = Mutex(Set<Int>())
 
+  /// The numbers of the trials that wait for a new result, and so offer no network to other labels.
+  private let retriedTrials = Mutex(Set<Int>())
+
   /// The images and the pretrained weights, by the names under which workers request them.
   private let images: [String: ImageSets.Source]
   private let weights: [String: WeightsFile]
@@ -104,6 +107,7 @@ final class StudyWorkload: Workload {
       $0.append(records.map(\.trial))
     }
     earlierTrials.withLock { $0 = Set(stored.filter { $0.result != nil }.map(\.number)) }
+    retriedTrials.withLock { $0 = Set(stored.filter { $0.result != nil && $0.state != .done }.map(\.number)) }
     return try addFinalTrials(of: run.trials.map(\.armID).uniqued())
   }
 
@@ -114,6 +118,7 @@ final class StudyWorkload: Workload {
       let keepsResult = ended.result == nil && previous.result != nil
       return search.end(keepsResult ? previous : record(of: previous.trial, ended))
     }
+    if ended.result != nil { retriedTrials.withLock { $0.subtract([ended.number]) } }
     let trial = trial(ended.number)
     guard !trial.isTested else { return nil }
     let arms = [trial.armID] + peers(ofTrial: ended.number).map { self.trial($0).armID }
@@ -141,7 +146,9 @@ final class StudyWorkload: Workload {
     var stored = stored
     // Results take long to decode, and to keep in memory.
     if !hasSearch, trial.settings.sharedLabels == nil { stored.result = nil }
-    return TrialRecord(trial, stored, in: run.study)
+    var record = TrialRecord(trial, stored, in: run.study)
+    if !hasSearch { record.result?.test = nil }
+    return record
   }
 
   private func addFinalTrials(of arms: [ArmID]) throws -> TrialAddition {
@@ -153,8 +160,11 @@ final class StudyWorkload: Workload {
 
   func answer(to query: String, ofTrial number: Int) throws -> QueryAnswer? {
     if !isTask(number), SearchQuery(query, trialID: trial(number).id) == .sharedModel {
-      let models = peerRecords(of: number).filter { $0.trial.number != number && $0.state == .done }.map(
-        StoredModel.init)
+      let excluded = retriedTrials.withLock { $0.union([number]) }
+      let models = peerRecords(of: number).filter {
+        $0.state == .done && !excluded.contains($0.trial.number)
+          && $0.result?.trainingVersion == TrainingVersion.current
+      }.map(StoredModel.init)
       return QueryAnswer(try JSONEncoder().encode(models.first { $0.exists(in: run.directory) }))
     }
     guard !isTask(number), let answer = try search.withLock({ try $0.answer(to: query, ofTrial: number) }) else {

@@ -1,6 +1,7 @@
 import Files
 import Foundation
 import Logging
+import ModelExchange
 import Processes
 import Studies
 
@@ -10,8 +11,14 @@ extension TimmModel {
   /// Writes the model's `file`, unless it exists.
   /// - Parameter folder: a copy of the file's folder from another machine; `nil` to export the model with Python.
   package func exportIfMissing(from folder: String? = nil) throws {
-    guard !isExported else { return }
     let directory = file.deletingLastPathComponent()
+    guard !isExported else {
+      guard let folder,
+        !FileManager.default.contentsEqual(atPath: file.path, andPath: "\(folder)/\(file.lastPathComponent)")
+      else { return }
+      throw HeatsweepError(
+        "\(directory.path): has another export of \(name) than \(folder); if no study needs it, remove it first")
+    }
     try FileManager.default.createDirectory(
       at: directory.deletingLastPathComponent(), withIntermediateDirectories: true)
     try TemporaryFile.withDirectory(for: directory) { staging in
@@ -32,6 +39,8 @@ extension TimmModel {
     guard source.fileStatus != nil else {
       throw HeatsweepError("\(source.relativePath): no such file; copy the folder of 'heatsweep fetch \(name)'")
     }
+    // A damaged file would stay for good.
+    _ = try ImportedNetwork(onnx: ImportedNetwork.contents(of: source), name: source.relativePath)
     for name in try FileManager.default.contentsOfDirectory(atPath: folder.path) {
       let original = folder.appending(path: name).resolvingSymlinksInPath()
       try FileManager.default.copyItem(at: original, to: staging.appending(path: name))

@@ -8,7 +8,8 @@ extension NextStep {
   func text(for task: TaskAnalysis, in study: Study, fileText: String) -> (purpose: String, command: String) {
     let isFromPython = StudyFile.isFromPython(fileText)
     let folderCommand =
-      isFromPython ? "heatsweep run STUDY" : StudyFileChecksum.command(writing: fileText).map(StudyPaths.literal)
+      isFromPython && study.experimentsByBaseName.count == 1
+      ? "heatsweep run STUDY" : StudyFileChecksum.command(writing: fileText).map(StudyPaths.literal)
     let skipping = task.source.customDataset?.settings.skipsDamagedFiles == true ? " --skip-damaged" : ""
     let run = "heatsweep run STUDY\(skipping) --output DIRECTORY"
     let runAgain = "heatsweep run STUDY\(skipping) --output NEW_DIRECTORY"
@@ -29,8 +30,10 @@ extension NextStep {
         artifact, put it in the place of CUES, with commas between several
         """
       guard let folderCommand else { return ("\(purpose), in a new arm with `mitigation: {ignore: [CUES]}`", run) }
+      // A dictionary may have its own `subset`.
+      let subset = StudySubset.isFromOptions(in: fileText) ? study.subset : nil
       let options = [
-        study.subset?.trialsPerArm.map { "--trials \($0)" }, study.subset?.imagesPerSplit.map { "--images \($0)" },
+        subset?.trialsPerArm.map { "--trials \($0)" }, subset?.imagesPerSplit.map { "--images \($0)" },
         "--output DIRECTORY --ignore CUES",
       ]
       return (purpose, ([folderCommand + skipping] + options).compactMap(\.self).joined(separator: " "))

@@ -103,8 +103,7 @@ package struct Metric: Sendable, Hashable {
     if let region = quantity.regionName { return source.regions.contains(.named(region)) }
     return switch quantity.requirement {
     case .nothing: !quantity.needsMask || source.hasMasks
-    // Before the images are read, `classes` is empty.
-    case .twoClasses: source.format.classes.count <= 2
+    case .twoClasses: source.format.classes.count == 2
     case .orderedClasses: source.customDataset?.settings.areClassesOrdered == true
     case .ownImages, .concepts: source.customDataset != nil
     case .irrelevantRegions: source.hasIrrelevantRegions

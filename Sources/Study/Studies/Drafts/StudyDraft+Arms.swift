@@ -92,7 +92,7 @@ extension StudyDraft.Options {
       arm.ignored.flatMap { Ignored($0.names) }.flatMap { $0.armName == arm.baseName ? $0 : nil }
     }
     options.ignored = (earlier + ignored).uniqued(by: \.names)
-    options.ignoresBorder = ignoresBorder || arms.contains { $0.name == Self.centerName && $0.seesOnlyCenter }
+    options.ignoresBorder = ignoresBorder || arms.contains { $0.baseName == Self.centerName && $0.seesOnlyCenter }
     let retired = experiment?.retiredArms ?? []
     // The center is only a guess, which replaces no named concepts unless the user returns to it.
     let keepsChoice = retiredArms == nil || (ignoresBorder && ignored.isEmpty && !retired.contains(Self.centerName))
@@ -104,7 +104,7 @@ extension StudyDraft.Options {
   /// Returns a note if the options name a new list, which lacks something that the study ignores so far.
   package func note(after stored: Study?) -> String? {
     guard let named = ignored.first, let experiment = stored?.experiments.first,
-      !experiment.arms.contains(where: { $0.name == named.armName })
+      !experiment.arms.contains(where: { $0.baseName == named.armName })
     else { return nil }
     let dropped = (experiment.ignored?.names ?? []).filter { !named.names.contains($0) }
     let all = (dropped + named.names).joined(separator: ",")

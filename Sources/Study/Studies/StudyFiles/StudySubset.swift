@@ -5,6 +5,9 @@ package struct StudySubset: Codable, Sendable, Equatable, CustomStringConvertibl
   /// The comment before the field that options append to a study file.
   static let comment = "A subset of the study."
 
+  /// Returns whether `--trials` or `--images` has appended the field to the text of a study file.
+  package static func isFromOptions(in text: String) -> Bool { text.contains("\n# \(comment)") }
+
   package var trialsPerArm: Int?
   package var imagesPerSplit: Int?
 

@@ -8,7 +8,7 @@ extension Trial {
 
   /// Whether an earlier label's trial usually trains the network.
   package var followsSharedNetwork: Bool {
-    sharedLabelIndex != settings.sharedLabels?.firstIndex { !$0.isUnguided }
+    !hasDeferredValues && sharedLabelIndex != settings.sharedLabels?.firstIndex { !$0.isUnguided }
   }
 
   /// The trial as its network is trained. A shared network has the two logits of each label, one label after the other.

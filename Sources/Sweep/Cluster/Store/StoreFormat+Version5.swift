@@ -45,25 +45,30 @@ extension StoreFormat {
         '$.train.trial.settings', \(settings(of: own))) AS BLOB)
       WHERE instr(CAST(payload AS TEXT), '{"train":') = 1
       """)
-    // The arms of earlier stages come before the arm that contains them.
+    func separated(_ arm: String) -> String {
+      """
+      json_object('name', json_extract(\(arm), '$.name'), 'search', \(search(of: arm)),
+        'earlierStages', json_extract(\(arm), '$.earlierStages'),
+        'alternatives', json((SELECT json_group_array(\(settings(of: "value")))
+          FROM (SELECT \(arm) AS value UNION ALL SELECT value FROM json_each(\(arm), '$.otherAlternatives')))))
+      """
+    }
+    // Each update writes the whole study, and so takes a whole list of arms, or the arm of an earlier stage. That comes
+    // before the arm that contains it.
     let rows = try database.rows(
       """
-      SELECT path FROM study, json_tree(CAST(resolved AS TEXT))
+      SELECT DISTINCT rtrim(path, '[0123456789]') AS place FROM study, json_tree(CAST(resolved AS TEXT))
       WHERE json_valid(CAST(resolved AS TEXT)) AND key = 'otherAlternatives' AND path NOT LIKE '%otherAlternatives%'
-      ORDER BY length(path) DESC
+      ORDER BY length(place) DESC
       """)
-    let arm = "json_extract(CAST(resolved AS TEXT), ?1)"
+    let json = "CAST(resolved AS TEXT)"
     for row in rows {
-      let path: String = try row["path"]
-      try database.execute(
-        """
-        UPDATE study SET resolved = CAST(json_set(CAST(resolved AS TEXT), ?1, json_object(
-          'name', json_extract(\(arm), '$.name'), 'search', \(search(of: arm)),
-          'earlierStages', json_extract(\(arm), '$.earlierStages'),
-          'alternatives', json((SELECT json_group_array(\(settings(of: "value")))
-            FROM (SELECT \(arm) AS value UNION ALL SELECT value FROM json_each(\(arm), '$.otherAlternatives'))))
-        )) AS BLOB)
-        """, [path])
+      let place: String = try row["place"]
+      let value =
+        place.hasSuffix(".arm")
+        ? separated("json_extract(\(json), ?1)")
+        : "json((SELECT json_group_array(\(separated("arm.value"))) FROM json_each(\(json), ?1) AS arm))"
+      try database.execute("UPDATE study SET resolved = CAST(json_set(\(json), ?1, \(value)) AS BLOB)", [place])
     }
   }
 }

@@ -18,14 +18,20 @@ extension Study {
   package func estimatedCacheUsage(like trials: [Trial]) -> (features: Double, crops: Double) {
     var features: [[String]: Double] = [:]
     var crops: [[String]: Double] = [:]
-    for var trial in validConfigurations(like: trials).flatMap(\.branches) where trial.settings.isPretrained {
+    for var trial in validConfigurations(like: trials).flatMap(\.branches) {
+      if trial.settings.sharedLabels != nil, !trial.followsSharedNetwork {
+        let bytes = MemoryLayout<Float>.size * trial.network.featureShape.count * trial.experiment.images.total
+        let count = trial.experiment.trialsPerArm * (trial.experiment.source.foldCount ?? 1)
+        features[["labels", trial.experiment.name, trial.armName]] = Double(bytes) * Double(count)
+      }
+      guard trial.settings.isPretrained else { continue }
       let network = trial.networkForTraining
       let source = trial.experiment.source
       let headInputCount = trial.trainsOnHeadInputs(of: network) ? network.headInputShape.count : 0
       let bytesPerImage = Double(MemoryLayout<Float>.size * (network.featureShape.count + headInputCount))
       for fold in 0..<(source.foldCount ?? 1) {
         trial.replicate = fold
-        let stored = TrialWork(of: trial, network: network).stored
+        let stored = TrialWork(of: trial, network: network).stored.filter { $0.key != [trial.id] }
         features.merge(stored.mapValues { Double($0) * bytesPerImage }, uniquingKeysWith: max)
         guard trial.hasStep else { continue }
         crops[[trial.experiment.name, network.identity, trial.halfOfFolds]] =

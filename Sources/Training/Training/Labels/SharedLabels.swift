@@ -28,19 +28,21 @@ struct SharedLabels {
   init(of trial: Trial, in dataset: PreparedDataset, pretrained weights: PretrainedWeights?, like own: StoredFeatures)
     throws
   {
-    // The position of an image's pixels is the same for all labels.
+    // The position of an image's pixels is the same for all labels. Copies have one position, and a row each.
     var positions: [DatasetSplit: [Int]] = [:]
+    var rowsOfCopies: [DatasetSplit: [Int: [Int]]] = [:]
     all = try trial.trialsOfSharedLabels(in: dataset).map { trial, sets in
       let images = TrialImages(sets)
       var rows: [DatasetSplit: [Int]] = [:]
       for split in [DatasetSplit.training, .validation] {
-        var rowsByPosition = Dictionary(uniqueKeysWithValues: zip(positions[split, default: []], 0...))
+        var unused = rowsOfCopies[split, default: [:]].mapValues { $0[...] }
         let own = images.sets[split]
         rows[split] = (0..<own.count).map { own.valueRange(of: $0).lowerBound * own.format.bits / 8 }.map { position in
-          if let row = rowsByPosition[position] { return row }
-          rowsByPosition[position] = positions[split, default: []].count
+          if let row = unused[position]?.popFirst() { return row }
+          let row = positions[split, default: []].count
           positions[split, default: []].append(position)
-          return positions[split, default: []].count - 1
+          rowsOfCopies[split, default: [:]][position, default: []].append(row)
+          return row
         }
       }
       let features = StoredFeatures(of: images.sets, cache: own.cache, progress: own.progress)
