@@ -250,6 +250,16 @@ extension EndToEndTests {
       #expect(ids.map(trains) == [true, false, false])
     }
 
+    @Test func `estimate of the cache has the features of each network once`() throws {
+      try writeStudy()
+      let text = sandbox.text("study.yaml").replacing("trials_per_arm: 1", with: "trials_per_arm: 3")
+      try sandbox.write(text + "\n      split: {folds: 3}\n", to: "study.yaml")
+      let study = try StudyFile.load(path: sandbox.root.appending(path: "study.yaml").path).study
+      // The feature maps are those of the last convolution, or of the pooling after it.
+      let bytesPerImage = study.estimatedCacheUsage(like: study.trials()).features / (3 * 240)
+      #expect([4.0 * 8 * 8 * 16, 4.0 * 16 * 16 * 16].contains(bytesPerImage))
+    }
+
     @Test func `copies of an image count as images`() throws {
       let lines = sandbox.text("scans/labels.csv").split(separator: "\n")
       for number in 0..<240 {

@@ -51,6 +51,10 @@ extension EndToEndTests {
       let folder = sandbox.root.appending(path: "here/heatsweep/weights/onnx/\(Self.name)")
       #expect(try succeed(start("fetch", Self.name)) == "\(Self.name): \(folder.path)\n")
       try succeed(start("fetch", Self.name, "--from", folder.path, machine: "there"))
+      try Data("other".utf8).write(to: folder.appending(path: "tiny_net.tag.onnx"))
+      for (machine, problem) in [("there", "has another export"), ("elsewhere", "tiny_net.tag.onnx: ")] {
+        try expectSingleLineError(try start("fetch", Self.name, "--from", folder.path, machine: machine), [problem])
+      }
       try FileManager.default.removeItem(at: folder)
       try succeed(start("run", "output", "--retry", "0", "--workers", "1", machine: "there"))
       #expect(try sandbox.rows("output/results.csv").map { [$0["state"], $0["attempts"]] } == [["done", "2"]])

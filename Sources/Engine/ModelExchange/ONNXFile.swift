@@ -252,8 +252,9 @@ extension ImportedNetwork {
     let data = try read(url)
     guard var model = try? Onnx_ModelProto(serializedBytes: data) else { return data }
     // The files of version 3.0 are plain networks, from which the models of its studies may still take their weights.
-    guard model.producerName != ONNXGraph.producer || !model.graph.output.contains(where: { $0.name == "heatmap" })
-    else {
+    let isPipeline =
+      model.graph.output.contains { $0.name == "heatmap" } || model.metadataProps.contains { $0.key == "labels" }
+    guard model.producerName != ONNXGraph.producer || !isPipeline else {
       throw HeatsweepError("\(url.path): \(ownFileError)")
     }
     guard model.graph.initializer.contains(where: { $0.dataLocation == .external }) else { return data }

@@ -71,7 +71,7 @@ package struct CacheSettings: Sendable {
     // Without a cache, small features stay in memory.
     guard features > Double(directory == nil ? FeatureCache.maxBytesInMemory : maxFeatureBytes) else { return disk }
     let limit = """
-      the features of frozen layers take about \(features.formattedBytes), which exceeds the limit of the cache. Give \
+      the stored features take about \(features.formattedBytes), which exceeds the limit of the cache. Give \
       `run` the option --cache-limit \(String(format: "%.0f", (features / 1e9).rounded(.up))), or they are computed \
       again and again, which takes many times as long
       """

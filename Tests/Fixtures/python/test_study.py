@@ -314,6 +314,10 @@ class StudyTests(unittest.TestCase):
         for ignore, message in ("border", "has masks"), (99, "expected concepts from 1 to"):
             with self.assertRaisesRegex((heatsweep.Error, ValueError), message):
                 heatsweep.run(sites, "ignoring", ignore=ignore)
+        with self.assertRaisesRegex(heatsweep.Error, 'has masks.*`ignore="border"`'):
+            heatsweep.check(sites, ignore="border")
+        with self.assertRaisesRegex(ValueError, "each experiment has its own cues"):
+            heatsweep.run(sites | {"experiments": 2 * sites["experiments"]}, "ignoring", ignore=1)
 
     def test_cues_have_a_row_per_arm_and_cue(self):
         self.assertIn("framing", list(results.cues.cue))

@@ -34,6 +34,8 @@ USAGE = re.compile(r"^(?:Help:  --|Usage: heatsweep ).*?--help' for more informa
 # The phrases about the syntax of the shell, and about commands that Python lacks.
 PHRASES = {
     "the arguments after -- are for sbatch, and require": "`sbatch` requires",
+    # `ignore="border"` adds this field.
+    "remove `region`, or replace": 'omit `region` and `ignore="border"`, or replace',
     "give `predict` or `test` --allow-mismatch": "add `allow_mismatch=True`",
 }
 

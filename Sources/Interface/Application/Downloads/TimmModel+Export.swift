@@ -12,18 +12,19 @@ extension TimmModel {
   /// - Parameter folder: a copy of the file's folder from another machine; `nil` to export the model with Python.
   package func exportIfMissing(from folder: String? = nil) throws {
     let directory = file.deletingLastPathComponent()
+    let source = folder.map { URL(filePath: $0).appending(path: file.lastPathComponent) }
+    if let source, source.fileStatus == nil {
+      throw HeatsweepError("\(source.relativePath): no such file; copy the folder of 'heatsweep fetch \(name)'")
+    }
     guard !isExported else {
-      guard let folder,
-        !FileManager.default.contentsEqual(atPath: file.path, andPath: "\(folder)/\(file.lastPathComponent)")
-      else { return }
-      throw HeatsweepError(
-        "\(directory.path): has another export of \(name) than \(folder); if no study needs it, remove it first")
+      guard let source, !FileManager.default.contentsEqual(atPath: file.path, andPath: source.path) else { return }
+      throw HeatsweepError("\(directory.path): has another export of \(name); if no study needs it, remove it first")
     }
     try FileManager.default.createDirectory(
       at: directory.deletingLastPathComponent(), withIntermediateDirectories: true)
     try TemporaryFile.withDirectory(for: directory) { staging in
-      if let folder {
-        try copy(from: URL(filePath: folder), to: staging)
+      if let source {
+        try copy(source, to: staging)
       } else {
         try export(to: staging)
       }
@@ -34,11 +35,8 @@ extension TimmModel {
     }
   }
 
-  private func copy(from folder: URL, to staging: URL) throws {
-    let source = folder.appending(path: file.lastPathComponent)
-    guard source.fileStatus != nil else {
-      throw HeatsweepError("\(source.relativePath): no such file; copy the folder of 'heatsweep fetch \(name)'")
-    }
+  private func copy(_ source: URL, to staging: URL) throws {
+    let folder = source.deletingLastPathComponent()
     // A damaged file would stay for good.
     _ = try ImportedNetwork(onnx: ImportedNetwork.contents(of: source), name: source.relativePath)
     for name in try FileManager.default.contentsOfDirectory(atPath: folder.path) {

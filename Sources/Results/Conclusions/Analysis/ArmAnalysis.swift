@@ -232,8 +232,6 @@ package struct ArmAnalysis: Sendable {
 }
 
 extension ImageSource {
-  package var hasMasks: Bool { !format.segments.isEmpty }
-
   /// Returns whether the interval of a metric accounts for the sampling of test patients. It does not for a demo
   /// dataset's own test images, since any number of them can be generated. Their intervals reflect only the variation
   /// between models, as in the paper (see `README.md`).

@@ -22,11 +22,15 @@ extension ImageFormat {
     shown == self ? map : means(channels: 1) { map[$0] }
   }
 
-  /// The values of a mask are labels, which have no mean.
+  /// The values of a mask are labels, which have no mean. The largest keeps small objects.
   func shown(mask: [UInt8]) -> [UInt8] {
     guard shown != self else { return mask }
     let (rows, columns) = spans
-    return rows.flatMap { row in columns.map { mask[row.lowerBound * width + $0.lowerBound] } }
+    return rows.flatMap { rows in
+      columns.map { columns in
+        rows.reduce(0) { largest, row in columns.reduce(largest) { max($0, mask[row * width + $1]) } }
+      }
+    }
   }
 
   /// The rows and the columns that each shown row and column stands for.

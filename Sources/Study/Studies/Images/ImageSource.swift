@@ -63,7 +63,7 @@ package enum ImageSource: Codable, Sendable, Equatable {
   package var regions: Set<Region> { generator?.regions ?? format.regions }
 
   /// Whether any image has a mask.
-  var hasMasks: Bool { !format.segments.isEmpty }
+  package var hasMasks: Bool { !format.segments.isEmpty }
 
   /// Whether masks can mark an irrelevant region.
   package var hasIrrelevantRegions: Bool {

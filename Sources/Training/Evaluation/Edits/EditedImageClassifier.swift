@@ -34,7 +34,7 @@ package struct EditedImageClassifier {
     let networks = models.flatMap(\.networks).map(\.network)
     let batchSize = ImageBatch.size(for: networks)
     let sharedSize = ImageBatch.limited(ImageBatch.maxSize, pixels: networks[0].imageHeight * networks[0].imageWidth)
-    // Shared features are computed for a chunk at a time, which batches of all sizes divide.
+    // Shared features are computed for a chunk at a time, whose size is the same for all networks.
     let chunkSize = shared == nil ? batchSize : sharedSize
     var decisions: [Decision] = []
     try Prefetcher.forDefaultDevice.forEach(ImageBatch.ranges(count, size: chunkSize)) { chunk in

@@ -21,7 +21,8 @@ extension Study {
     for var trial in validConfigurations(like: trials).flatMap(\.branches) {
       if trial.settings.sharedLabels != nil, !trial.followsSharedNetwork {
         let bytes = MemoryLayout<Float>.size * trial.network.featureShape.count * trial.experiment.images.total
-        let count = trial.experiment.trialsPerArm * (trial.experiment.source.foldCount ?? 1)
+        let experiment = experiments.first { $0.name == trial.experiment.name } ?? trial.experiment
+        let count = experiment.arms.first { $0.name == trial.armName }.map(experiment.trialCount(of:)) ?? 0
         features[["labels", trial.experiment.name, trial.armName]] = Double(bytes) * Double(count)
       }
       guard trial.settings.isPretrained else { continue }

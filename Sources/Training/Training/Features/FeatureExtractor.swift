@@ -16,7 +16,7 @@ struct FeatureExtractor: Sendable {
   let batchSize: Int
 
   /// The size for features that are not stored. It shrinks if the device has since run out of memory.
-  var currentBatchSize: Int { device?.memorySize == 0 ? Self.minBatchSize : batchSize }
+  var currentBatchSize: Int { device?.memorySize == 0 ? min(Self.minBatchSize, batchSize) : batchSize }
 
   private let network: Network
   private let weights: [(name: String, value: Value)]
