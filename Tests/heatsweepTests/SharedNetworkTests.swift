@@ -19,9 +19,9 @@ private let python = Python.withModules("numpy", "onnx", "onnxruntime", "PIL")
 extension EndToEndTests {
   /// Several labels that train one network.
   @Suite struct SharedNetworkTests {
-    private static let labels = ["top", "middle", "bottom"]
+    fileprivate static let labels = ["top", "middle", "bottom"]
     private static let model = "{layers: [conv 3x3x8, pool, conv 3x3x16, pool, global average, dense 2]}"
-    private let sandbox: StudySandbox
+    fileprivate let sandbox: StudySandbox
 
     /// Each label is a square with a pattern of its own, in a band of rows. `bottom` is missing for half of the
     /// images, all of which show it: read as negative, they would teach the opposite.
@@ -58,7 +58,8 @@ extension EndToEndTests {
       try PNGWriter.encode(pixels, width: 32, height: 32, as: .gray).write(to: file)
     }
 
-    private func writeStudy(labels: String = "all", arms: String = "{name: a}", _ fields: String = "epochs: 12") throws
+    fileprivate func writeStudy(labels: String = "all", arms: String = "{name: a}", _ fields: String = "epochs: 12")
+      throws
     {
       try sandbox.write(
         """
@@ -83,7 +84,7 @@ extension EndToEndTests {
         """, to: "study.yaml")
     }
 
-    private func run(into output: String = "output") throws {
+    fileprivate func run(into output: String = "output") throws {
       try sandbox.succeed("run", "study.yaml", "--workers", "2", "--output", output)
     }
 
@@ -164,7 +165,7 @@ extension EndToEndTests {
     }
 
     /// Returns the probabilities of the labels for one image, and the predicted labels.
-    private func prediction(by model: String...) throws -> (probabilities: [Double], labels: Set<String>) {
+    fileprivate func prediction(by model: String...) throws -> (probabilities: [Double], labels: Set<String>) {
       try sandbox.succeed(["predict"] + model + ["scans/7.png", "--output", "p.csv"])
       let row = try sandbox.rows("p.csv")[0]
       let probabilities = try Self.labels.map { try #require(row["probability_\($0)"].flatMap(Double.init)) }
@@ -207,35 +208,6 @@ extension EndToEndTests {
       try [trained[0], trained[0]].write(to: file)
       let twice = try sandbox.start(["predict", "all.heatsweep", "scans/7.png"])
       #expect(try twice.waitForExit() != 0 && twice.errors.contains("expected one model for each label"))
-    }
-
-    @Test(.integration(if: python != nil, "needs Python with numpy, onnx, onnxruntime and Pillow"))
-    func `one ONNX file has the layers once, and predicts all labels as the study does`() throws {
-      struct Output: Decodable {
-        let probabilities: [Double]
-        let labels: Set<String>
-        let convolutions: Int
-      }
-      try writeStudy("epochs: 4")
-      try run()
-      try sandbox.succeed("export", "output", "--output", "all.onnx")
-      let script = """
-        import json, numpy, onnx, onnxruntime
-        from PIL import Image
-        onnx.checker.check_model("all.onnx", full_check=True)
-        session = onnxruntime.InferenceSession("all.onnx")
-        labels = json.loads(session.get_modelmeta().custom_metadata_map["labels"])
-        probabilities, predicted = session.run(None, {"image": numpy.atleast_3d(Image.open("scans/7.png"))})
-        print(json.dumps({
-            "probabilities": [float(probabilities[labels.index(name)]) for name in \(Self.labels)],
-            "labels": [name for name, flag in zip(labels, predicted) if flag],
-            "convolutions": sum(node.op_type == "Conv" for node in onnx.load("all.onnx").graph.node)}))
-        """
-      let outcome = try #require(python).run(["-c", script], in: sandbox.root)
-      try #require(outcome.status == 0, "\(outcome.errors)")
-      let (found, expected) = try (outcome.decoded(as: Output.self), prediction(by: "output"))
-      #expect(zip(found.probabilities, expected.probabilities).allSatisfy { abs($0 - $1) < 1e-3 })
-      #expect(found.labels == expected.labels && found.convolutions == 2)
     }
 
     private func trains(_ id: String) -> Bool {
@@ -310,6 +282,39 @@ extension EndToEndTests {
       let finished = records.filter { $0.state == .done && !$0.trial.isFinal }
       try #require(finished.count > Set(finished.map(\.trial.replicate)).count)
       #expect(finished.count { trains($0.trial.id) } == Set(finished.map(\.trial.replicate)).count)
+    }
+  }
+
+  @Suite(.integration(if: python != nil, "needs Python with numpy, onnx, onnxruntime and Pillow"))
+  struct SharedNetworkExportTests {
+    @Test func `one ONNX file has the layers once, and predicts all labels as the study does`() throws {
+      struct Output: Decodable {
+        let probabilities: [Double]
+        let labels: Set<String>
+        let convolutions: Int
+      }
+      let tests = try SharedNetworkTests()
+      let sandbox = tests.sandbox
+      try tests.writeStudy("epochs: 4")
+      try tests.run()
+      try sandbox.succeed("export", "output", "--output", "all.onnx")
+      let script = """
+        import json, numpy, onnx, onnxruntime
+        from PIL import Image
+        onnx.checker.check_model("all.onnx", full_check=True)
+        session = onnxruntime.InferenceSession("all.onnx")
+        labels = json.loads(session.get_modelmeta().custom_metadata_map["labels"])
+        probabilities, predicted = session.run(None, {"image": numpy.atleast_3d(Image.open("scans/7.png"))})
+        print(json.dumps({
+            "probabilities": [float(probabilities[labels.index(name)]) for name in \(SharedNetworkTests.labels)],
+            "labels": [name for name, flag in zip(labels, predicted) if flag],
+            "convolutions": sum(node.op_type == "Conv" for node in onnx.load("all.onnx").graph.node)}))
+        """
+      let outcome = try #require(python).run(["-c", script], in: sandbox.root)
+      try #require(outcome.status == 0, "\(outcome.errors)")
+      let (found, expected) = try (outcome.decoded(as: Output.self), tests.prediction(by: "output"))
+      #expect(zip(found.probabilities, expected.probabilities).allSatisfy { abs($0 - $1) < 1e-3 })
+      #expect(found.labels == expected.labels && found.convolutions == 2)
     }
   }
 }
