@@ -227,9 +227,9 @@ extension EndToEndTests {
       let text = sandbox.text("study.yaml").replacing("trials_per_arm: 1", with: "trials_per_arm: 3")
       try sandbox.write(text + "\n      split: {folds: 3}\n", to: "study.yaml")
       let study = try StudyFile.load(path: sandbox.root.appending(path: "study.yaml").path).study
-      // The feature maps are those of the last convolution, or of the pooling after it.
-      let bytesPerImage = study.estimatedCacheUsage(like: study.trials()).features / (3 * 240)
-      #expect([4.0 * 8 * 8 * 16, 4.0 * 16 * 16 * 16].contains(bytesPerImage))
+      // Three networks have 240 images each. The maps are those of the last convolution, or of the pooling after it.
+      let bytesPerImage = study.estimatedCacheUsage(like: study.trials()).features / 720
+      #expect(bytesPerImage == 4096 || bytesPerImage == 16384)
     }
 
     @Test func `copies of an image count as images`() throws {
