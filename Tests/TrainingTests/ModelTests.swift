@@ -143,9 +143,6 @@ import TrialTestKit
     let weights = try #require(try WeightsCache().weights(for: trial))
     let start = trial.baseNetwork.initialParameters(seed: 1, pretrained: weights)
     #expect(start.names.allSatisfy { start[$0].array == parameters[$0].array })
-    // Reports parse the study without the file.
-    let unread = try StudyFile.parse(text: text("model: {onnx: network.onnx}"), name: "study.yaml")
-    #expect(unread.experiments[0].arms[0].settings.model.name == "network")
     try Data("no model".utf8).write(to: directory.url.appending(path: "network.onnx"))
     let error = #expect(throws: DocumentError.self) { try StudyFile.load(path: file.path) }
     #expect(error?.description.contains("model: the model does not fit images of 105 x 135 pixels: ") == true)

@@ -25,6 +25,7 @@ extension EndToEndTests {
       #expect(
         Set(step.keys) == [
           "engine", "model", "loss", "batch_size", "threads", "ms_per_image_median", "ms_per_image_min", "peak_rss_mb",
+          "cpu_ms_per_image",
         ])
       #expect(step["batch_size"] as? Int == 1 && step["loss"] as? String == "heatmap")
     }
