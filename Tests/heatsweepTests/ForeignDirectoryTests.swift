@@ -130,7 +130,7 @@ extension EndToEndTests {
       "UPDATE study SET name = 's; touch MARKER #'",
       #"UPDATE study SET resolved = cast(replace(resolved, '"small"', '"s; touch MARKER"') AS BLOB)"#,
       #"UPDATE trial SET payload = cast(replace(payload, 'size-a-00', '../../outside') AS BLOB)"#,
-      #"UPDATE trial SET payload = cast(replace(payload, '"name":"a"', '"name":"../a"') AS BLOB)"#,
+      #"UPDATE trial SET payload = cast(replace(payload, '"armName":"a"', '"armName":"../a"') AS BLOB)"#,
       "INSERT INTO renamed_directory VALUES ('x/../../../outside', 'taken')",
       "INSERT INTO file (trial, name, kind, digest, size) VALUES (0, '../../../outside/thesis', 'checkpoint', '', 9)",
       "CREATE TRIGGER late AFTER INSERT ON status BEGIN DELETE FROM file; END",
