@@ -1,4 +1,6 @@
 /// The reason why a trial ends without a result, although it has not failed.
+///
+/// Its texts are part of the storage format.
 package enum CancellationCause: Sendable, Equatable, CustomStringConvertible {
   case request
   case trialTimeLimit(Duration)

@@ -9,6 +9,9 @@ import Training
 import TrialResults
 
 /// Work on the stored model of a trial. A worker and the coordinator do it with the same code.
+///
+/// Tasks follow the trials and the search for concepts. They add the edits that a model lacks, as far as the analysis
+/// needs each `Edit.Stage`, or its maps by occlusion.
 package struct ModelTask: Codable {
   package enum Work: Codable {
     case edits([Edit.Step])

@@ -3,6 +3,8 @@ import Foundation
 import Images
 
 /// What a user has named as a shortcut: the field `ignore` of a mitigation.
+///
+/// An arm carries what it needs of its cues, such as the regions of concepts, which mitigations take as masks.
 package struct Ignored: Codable, Sendable, Equatable {
   package static let framingName = "framing"
 

@@ -149,6 +149,8 @@ package enum BinaryFunction: Sendable {
 
 /// A function that the CPU composes of several kernels, and for which a device has one operator, and one for all
 /// gradients.
+///
+/// The composed form also gives second derivatives on a device.
 package enum FusedFunction: Sendable {
   case silu
 

@@ -5,6 +5,8 @@ import Statistics
 import Studies
 
 /// What a model did on each image of a test set, as it is stored. A `ModelTest` derives all figures from it.
+///
+/// Totals are stored only for what exceeds a message, and for what earlier releases have not stored by image.
 package struct TestResult: Codable, Sendable, Equatable {
   package struct Validation: Codable, Sendable, Equatable {
     package let classes: [Int]

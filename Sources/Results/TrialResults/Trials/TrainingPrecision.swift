@@ -1,4 +1,7 @@
 /// The precision of the training steps of a model. Its validation, tests and predictions do not use mixed precision.
+///
+/// Checkpoints and results record that of all attempts, since a trial may resume on any worker. No layer or loss knows
+/// of formats: the forward pass converts the operands of products, and each cotangent gets the format of its tensor.
 package enum TrainingPrecision: String, Codable, Sendable {
   case float32
 

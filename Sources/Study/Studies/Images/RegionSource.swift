@@ -3,6 +3,9 @@ import Documents
 import Images
 
 /// Where the region of each image comes from: the part that should decide its class. This is the field `region`.
+///
+/// Predicted regions never become masks of the dataset: heatmaps would be scored against the regions that they were
+/// trained for.
 package enum RegionSource: Codable, Sendable, Equatable {
   case masks
 

@@ -16,6 +16,9 @@ import Synchronization
 ///
 /// Features belong to the `DistinctImages` of a dataset, and splits are selections from them. Other labels, patients,
 /// groups or splits therefore find the same features.
+///
+/// On a GPU, features that are too large to be stored may be rounded differently. Nothing is stored before
+/// `checkingDevice` has looked for an error of the GPU.
 package final class FeatureCache: Sendable {
   /// Larger features of a dataset without files are computed whenever they are needed.
   package static let maxBytesInMemory = 1_500_000_000
