@@ -41,7 +41,7 @@ def prepare(folder: Path) -> tuple[list[str], Rows]:
     (folder / "small").mkdir(exist_ok=True)
     generator = random.Random(0)
     eyes = []
-    for patient in read_rows(folder / "full_df.csv"):
+    for patient in {row["ID"]: row for row in read_rows(folder / "full_df.csv")}.values():
         split = generator.choices(["training", "validation", "test"], [55, 10, 35])[0]
         for side in ["Left", "Right"]:
             source = folder / "preprocessed_images" / patient[f"{side}-Fundus"]
