@@ -150,10 +150,10 @@ extension EndToEndTests {
     }
 
     @Test func `killed study resumes to the same weights`() throws {
-      try writeStudy("epochs: 20")
+      try writeStudy("epochs: 40")
       try run(into: "whole")
       let first = try sandbox.start(["run", "study.yaml", "--workers", "2", "--output", "output"])
-      _ = try WorkerProcess.pausedWhileTraining(first, sandbox)
+      try eventually("the network has a checkpoint") { !sandbox.checkpoints("e-top-a-00").isEmpty }
       let workers = WorkerProcess.all(of: first)
       first.signal(SIGKILL)
       for process in workers { kill(process, SIGKILL) }
@@ -229,7 +229,7 @@ extension EndToEndTests {
       let study = try StudyFile.load(path: sandbox.root.appending(path: "study.yaml").path).study
       // Three networks have 240 images each. The maps are those of the last convolution, or of the pooling after it.
       let bytesPerImage = study.estimatedCacheUsage(like: study.trials()).features / 720
-      #expect(bytesPerImage == 4096 || bytesPerImage == 16384)
+      #expect(bytesPerImage == 4096 || bytesPerImage == 16384, "\(bytesPerImage)")
     }
 
     @Test func `copies of an image count as images`() throws {

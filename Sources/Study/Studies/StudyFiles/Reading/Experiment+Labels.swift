@@ -32,11 +32,14 @@ extension Experiment {
       let isLabel = (set.labels + set.omitted).contains(name) || !MultiLabel.isFinding(label: name)
       return isLabel && name != dataset.settings.group && all.summary.screening.hasColumn(named: name)
     }
+    let begun = context.storedStudy?.experiments.filter { $0.baseName == whole.name }.map(\.source) ?? []
     let datasets = try set.labels.map { label in
       var settings = dataset.settings
       settings.label = label
       settings.positive = label
-      settings.dismissedColumns += dismissed
+      // A label that is added later changes no earlier result.
+      let earlier = begun.first { $0.label == label }?.customDataset?.settings.dismissedColumns
+      settings.dismissedColumns += dismissed.filter { earlier?.contains($0) ?? true }
       let images = try all.applying(settings)
       var selected = CustomDataset(settings: settings, seed: seed, images: images)
       selected.labelSet = set
@@ -50,7 +53,6 @@ extension Experiment {
         `group`
         """)
     }
-    let begun = context.storedStudy?.experiments.filter { $0.baseName == whole.name }.map(\.source) ?? []
     let added = datasets.filter { !begun.map(\.label).contains($0.label) }
     let predatesGroups = begun.contains { $0.labelSet?.group == nil }
     let newGroup = added.isEmpty || predatesGroups ? nil : LabelGroup(added, in: all)
