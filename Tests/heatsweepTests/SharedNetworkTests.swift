@@ -227,9 +227,9 @@ extension EndToEndTests {
       let text = sandbox.text("study.yaml").replacing("trials_per_arm: 1", with: "trials_per_arm: 3")
       try sandbox.write(text + "\n      split: {folds: 3}\n", to: "study.yaml")
       let study = try StudyFile.load(path: sandbox.root.appending(path: "study.yaml").path).study
-      // Three networks have 240 images each. The maps are those of the last convolution, or of the pooling after it.
+      // Three networks have 240 images each.
       let bytesPerImage = study.estimatedCacheUsage(like: study.trials()).features / 720
-      #expect(bytesPerImage == 4096 || bytesPerImage == 16384, "\(bytesPerImage)")
+      #expect(bytesPerImage == Double(4 * study.trials()[0].network.featureShape.count))
     }
 
     @Test func `copies of an image count as images`() throws {
