@@ -82,7 +82,8 @@ import TrialTestKit
 
   @Test func `different networks of the same name are a difference`() throws {
     let study = try study(
-      "{name: wide, model: {layers: [conv 3x3x16, global average, dense 4]}}", settings: Self.frozen)
+      "{name: wide, model: {layers: [conv 3x3x16, global average, dense 4]}}",
+      settings: "model: {layers: [conv 3x3x8, global average, dense 4]}")
     #expect(study.armDifferences[0].contains(/baseline +\w+ \(1\)\n +wide +\w+ \(2\)/), "\(study.armDifferences)")
   }
 }

@@ -57,7 +57,8 @@ import Testing
       before = try Self.trials(example.context)[0]
       after = try Self.trials("\(example.context)\n\(name): \(example.value)")[0]
     }
-    #expect(after.arm.differingSettings(from: before.arm) == [name])
+    // Weights bring their preprocessing.
+    #expect(after.arm.differingSettings(from: before.arm) == [name] + (name == "weights" ? ["preprocessing"] : []))
     #expect(after.identity != before.identity)
     let studies = [before, after].map { trial in
       var experiment = trial.experiment

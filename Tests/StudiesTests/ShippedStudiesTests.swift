@@ -236,6 +236,9 @@ import TrialTestKit
     var count = 0
     for page in try DocumentationPage.all() {
       for block in page.code(in: "yaml") where block.lines.contains("experiments:") {
+        // Without its images, only the outline of a study can be read.
+        _ = try StudyFile(text: block.text, name: page.path)
+        guard !block.text.contains("data:") else { continue }
         #expect(try !StudyFile.parse(text: block.text, name: page.path).trials().isEmpty)
         count += 1
       }

@@ -140,6 +140,13 @@ import Testing
     }
   }
 
+  private func writeMasks(in directory: URL) throws {
+    for number in 0..<12 {
+      let path = "photos/masks/\(number % 2 == 0 ? "cat" : "dog")/\(number).png"
+      try write((0..<120 * 160).map { $0 < 5000 ? 255 : 0 }, to: directory.appending(path: path))
+    }
+  }
+
   private func writeCounterexamples(in directory: URL) throws {
     for number in 0..<12 {
       let path = "reversed/\(number % 2 == 0 ? "cat" : "dog")/\(number).png"
@@ -232,6 +239,7 @@ import Testing
   func `arms differ only in their mitigations, whatever the options`(epochs: Int?, counterexamples: String?) throws {
     try withPhotos { directory in
       try writeCounterexamples(in: directory)
+      try writeMasks(in: directory)
       let options = StudyDraft.Options(epochs: epochs, counterexamples: counterexamples)
       let draft = try StudyDraft(folder: directory.appending(path: "photos"), directory: directory, options: options)
       let text = draft.text.replacing("# - {name: ", with: "- {name: ")
@@ -256,10 +264,7 @@ import Testing
 
   @Test func `masks in the folder are used`() throws {
     try withPhotos { directory in
-      for number in 0..<12 {
-        let path = "photos/masks/\(number % 2 == 0 ? "cat" : "dog")/\(number).png"
-        try write((0..<120 * 160).map { $0 < 5000 ? 255 : 0 }, to: directory.appending(path: path))
-      }
+      try writeMasks(in: directory)
       let draft = try StudyDraft(
         folder: directory.appending(path: "photos"), directory: directory, options: Self.options)
       let study = try study(draft, directory)
@@ -267,7 +272,8 @@ import Testing
       #expect(study.experiments[0].arms.map(\.name) == ["baseline", "background_exchange"])
       #expect(study.experiments[0].arms[1].isAlwaysRecommended)
       let frozen = try StudyDraft(folder: directory.appending(path: "photos"), directory: directory)
-      let experiment = try StudyFile.parse(text: frozen.text, name: "photos.yaml").experiments[0]
+      let experiment = try StudyFile.parse(text: frozen.text, name: "photos.yaml", withStandInsIn: directory)
+        .experiments[0]
       #expect(experiment.arms.map(\.name) == ["baseline", "region_ensemble", "cam_variance"])
       #expect(experiment.arms.map(\.isAlwaysRecommended) == [false, true, false])
       #expect(experiment.evaluation.skipsRobustness && experiment.evaluation.swapTest == .always)

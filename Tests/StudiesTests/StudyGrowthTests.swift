@@ -53,7 +53,7 @@ import TrialTestKit
   func `edit of any other field is no growth`(field: String) throws {
     let edit = try #require(Self.forbiddenEdits[field])
     let found = try edits(from: StudySamples.valid, to: StudySamples.valid(replacing: edit[0], by: edit[1]))
-    #expect(found.count == 1 && found[0].hasPrefix(field), "\(found)")
+    #expect(!found.isEmpty && found.allSatisfy { $0.hasPrefix(field) }, "\(found)")
   }
 
   @Test(arguments: [

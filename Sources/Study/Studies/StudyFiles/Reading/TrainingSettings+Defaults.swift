@@ -50,7 +50,8 @@ extension TrainingSettings {
         }
     }
     let minStepsPerEpoch = 4
-    batchSize = min(batchSize, max(imageCount / minStepsPerEpoch, 1))
+    // The default class weights need two images in a batch.
+    batchSize = min(batchSize, max(imageCount / minStepsPerEpoch, classWeights == .equal ? 1 : 2))
   }
 
   /// Sets the default learning rates for fine-tuning. The rates for transformers and for networks with batch
