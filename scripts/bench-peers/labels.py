@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 """Compares one network for 14 labels with a network per label, and with a script in PyTorch.
 
-    labels.py ODIR [shared] [one] [separate] [pytorch] [--heatsweep PROGRAM] [--seeds N]
+    labels.py ODIR [shared] [one] [separate] [pytorch] [--heatsweep PROGRAM] [--seeds N] [--size PIXELS]
 
 ODIR is a folder with `preprocessed_images` and `full_df.csv` of ODIR-5K (Peking University and Shanggong Medical
-Technology), and gets the results. The labels are the most frequent keywords of an eye. Prints the mean AUROC, and the
-CPU time of training and of `predict` on one core. Needs Pillow, PyTorch, timm and scikit-learn.
+Technology), and gets the results of one size. The labels are the most frequent keywords of an eye. Prints the AUROC of
+each, and the CPU time of a study and of `predict`. `separate` takes every second label.
+Needs Pillow, PyTorch, timm and scikit-learn.
 """
 
 import argparse
@@ -27,7 +28,7 @@ from sklearn.metrics import roc_auc_score
 
 OPERATOR_NAMES = stub_torchvision()
 MODEL = "resnet18.a1_in1k"
-SIZE, EPOCHS, BATCH_SIZE, LEARNING_RATE, LABEL_COUNT = 96, 3, 32, 1e-3, 14
+EPOCHS, BATCH_SIZE, LEARNING_RATE, LABEL_COUNT = 3, 32, 1e-3, 14
 Rows = list[dict[str, str]]
 
 
@@ -36,7 +37,7 @@ def read_rows(file: Path) -> Rows:
         return list(csv.DictReader(table))
 
 
-def prepare(folder: Path) -> tuple[list[str], Rows]:
+def prepare(folder: Path, size: int) -> tuple[list[str], Rows]:
     """Writes small images and their table, so that all programs get the same pixels and splits."""
     (folder / "small").mkdir(exist_ok=True)
     generator = random.Random(0)
@@ -48,7 +49,7 @@ def prepare(folder: Path) -> tuple[list[str], Rows]:
             if source.exists():
                 row = {"image": f"small/{source.stem}.png", "patient": patient["ID"], "split": split}
                 if not (folder / row["image"]).exists():
-                    Image.open(source).resize((SIZE, SIZE), Image.Resampling.LANCZOS).save(folder / row["image"])
+                    Image.open(source).resize((size, size), Image.Resampling.LANCZOS).save(folder / row["image"])
                 keywords = re.split("[,，]", patient[f"{side}-Diagnostic Keywords"])
                 eyes.append((row, sorted({keyword.strip().replace(" ", "_")[:24] for keyword in keywords})))
     labels = [label for label, _ in Counter(label for _, own in eyes for label in own).most_common(LABEL_COUNT)]
@@ -67,7 +68,7 @@ def cpu_time(*command: str | Path) -> float:
 
 
 def train(program: str, folder: Path, name: str, labels: list[str], seeds: int) -> list[float]:
-    """Returns the mean AUROC of each seed."""
+    """Returns the AUROC of each label, as the mean over the seeds."""
     study = {
         "name": name,
         "model": f"timm/{MODEL}",
@@ -76,19 +77,22 @@ def train(program: str, folder: Path, name: str, labels: list[str], seeds: int) 
         "learning_rate": LEARNING_RATE,
         "trials_per_arm": seeds,
         "evaluation": {"methods": ["hirescam"], "swap_test": "never", "concepts": False},
-        "experiments": [{"name": "odir", "data": {"table": "labels.csv", "labels": labels, "size": [SIZE, SIZE]}}],
+        "experiments": [{"name": "odir", "data": {"table": "labels.csv", "labels": labels}}],
         "arms": [{"name": "baseline"}],
     }
     file = folder / f"{name}.yaml"
     file.write_text(json.dumps(study))
+    # Fills the cache of prepared images.
+    cpu_time(program, "check", file, "--output", folder / "check")
     seconds = cpu_time(program, "run", file, "--output", folder / name, "--workers", "1", "--threads", "1")
     print(f"{name}: {seconds:.0f} s for {seeds} seeds")
     rows = read_rows(folder / name / "results.csv")
-    trials = sorted({row["trial"] for row in rows})
-    return [statistics.mean(float(row["auroc"]) for row in rows if row["trial"] == trial) for trial in trials]
+    return [
+        statistics.mean(float(row["auroc"]) for row in rows if row["experiment"] == f"odir-{label}") for label in labels
+    ]
 
 
-def train_in_pytorch(folder: Path, labels: list[str], rows: Rows, seed: int) -> float:
+def train_in_pytorch(folder: Path, labels: list[str], rows: Rows, seed: int) -> list[float]:
     def load(split: str) -> tuple[torch.Tensor, torch.Tensor]:
         own = [row for row in rows if row["split"] == split]
         images = torch.from_numpy(np.stack([Image.open(folder / row["image"]) for row in own])) / 255
@@ -114,7 +118,8 @@ def train_in_pytorch(folder: Path, labels: list[str], rows: Rows, seed: int) -> 
             schedule.step()
     images, targets = load("test")
     with torch.no_grad():
-        return float(roc_auc_score(targets, torch.cat([model.eval()(batch) for batch in images.split(BATCH_SIZE)])))
+        logits = torch.cat([model.eval()(batch) for batch in images.split(BATCH_SIZE)])
+    return list(roc_auc_score(targets, logits, average=None))
 
 
 def main() -> None:
@@ -123,20 +128,21 @@ def main() -> None:
     parser.add_argument("ways", nargs="*", default=["shared", "one", "separate", "pytorch"])
     parser.add_argument("--heatsweep", default="heatsweep")
     parser.add_argument("--seeds", type=int, default=3)
+    parser.add_argument("--size", type=int, default=96)
     options = parser.parse_args()
     folder, program, seeds = options.folder.resolve(), options.heatsweep, options.seeds
-    labels, rows = prepare(folder)
+    labels, rows = prepare(folder, options.size)
     for way in options.ways:
         if way == "pytorch":
-            aurocs = [train_in_pytorch(folder, labels, rows, seed) for seed in range(seeds)]
-        elif way == "separate":
-            runs = [train(program, folder, label, [label], seeds) for label in labels]
+            runs = [train_in_pytorch(folder, labels, rows, seed) for seed in range(seeds)]
             aurocs = [statistics.mean(values) for values in zip(*runs, strict=True)]
+        elif way == "separate":
+            aurocs = [train(program, folder, label, [label], seeds)[0] for label in labels[::2]]
         else:
             aurocs = train(program, folder, way, labels if way == "shared" else labels[:1], seeds)
             seconds = cpu_time(program, "predict", folder / way, folder / "small", "--output", folder / f"{way}.csv")
             print(f"{way}: {seconds:.1f} s for predict")
-        print(f"{way}: mean AUROC", *(f"{100 * auroc:.1f}" for auroc in aurocs), flush=True)
+        print(f"{way}: mean AUROC {100 * statistics.mean(aurocs):.1f} of", *(f"{100 * auroc:.1f}" for auroc in aurocs), flush=True)
 
 
 if __name__ == "__main__":
