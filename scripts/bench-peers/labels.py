@@ -80,6 +80,9 @@ def train(program: str, folder: Path, name: str, labels: list[str], seeds: int) 
         "experiments": [{"name": "odir", "data": {"table": "labels.csv", "labels": labels}}],
         "arms": [{"name": "baseline"}],
     }
+    if name == "separate":
+        # A Bayesian search trains a network per label.
+        study |= {"sampler": "bayesian", "learning_rate": {"low": LEARNING_RATE, "high": 1.001 * LEARNING_RATE}}
     file = folder / f"{name}.yaml"
     file.write_text(json.dumps(study))
     # Fills the cache of prepared images.
@@ -137,7 +140,7 @@ def main() -> None:
             runs = [train_in_pytorch(folder, labels, rows, seed) for seed in range(seeds)]
             aurocs = [statistics.mean(values) for values in zip(*runs, strict=True)]
         elif way == "separate":
-            aurocs = [train(program, folder, label, [label], seeds)[0] for label in labels[::2]]
+            aurocs = train(program, folder, way, labels[::2], seeds)
         else:
             aurocs = train(program, folder, way, labels if way == "shared" else labels[:1], seeds)
             seconds = cpu_time(program, "predict", folder / way, folder / "small", "--output", folder / f"{way}.csv")
