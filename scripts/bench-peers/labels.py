@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
 """Compares one network for 14 labels with a network per label, and with a script in PyTorch.
 
-    labels.py ODIR [shared] [one] [separate] [pytorch] [--heatsweep PROGRAM] [--seeds N] [--size PIXELS]
+    labels.py ODIR [shared] [one] [separate] [pytorch] [--heatsweep PROGRAM] [--seeds N] [--size PIXELS] [--step N]
 
 ODIR is a folder with `preprocessed_images` and `full_df.csv` of ODIR-5K (Peking University and Shanggong Medical
 Technology), and gets the results of one size. The labels are the most frequent keywords of an eye. Prints the AUROC of
-each, and the CPU time of a study and of `predict`. `separate` takes every second label.
+each, and the CPU time of a study and of `predict`. `separate` takes every third label.
 Needs Pillow, PyTorch, timm and scikit-learn.
 """
 
@@ -15,6 +15,7 @@ import json
 import os
 import random
 import re
+import shutil
 import statistics
 import subprocess
 from collections import Counter
@@ -37,12 +38,13 @@ def read_rows(file: Path) -> Rows:
         return list(csv.DictReader(table))
 
 
-def prepare(folder: Path, size: int) -> tuple[list[str], Rows]:
+def prepare(folder: Path, size: int, step: int) -> tuple[list[str], Rows]:
     """Writes small images and their table, so that all programs get the same pixels and splits."""
     (folder / "small").mkdir(exist_ok=True)
     generator = random.Random(0)
     eyes = []
-    for patient in {row["ID"]: row for row in read_rows(folder / "full_df.csv")}.values():
+    patients = {row["ID"]: row for row in read_rows(folder / "full_df.csv")}
+    for patient in list(patients.values())[::step]:
         split = generator.choices(["training", "validation", "test"], [55, 10, 35])[0]
         for side in ["Left", "Right"]:
             source = folder / "preprocessed_images" / patient[f"{side}-Fundus"]
@@ -69,6 +71,7 @@ def cpu_time(*command: str | Path) -> float:
 
 def train(program: str, folder: Path, name: str, labels: list[str], seeds: int) -> list[float]:
     """Returns the AUROC of each label, as the mean over the seeds."""
+    data = {"labels": labels} if name in ("shared", "one") else {"columns": {"label": name}}
     study = {
         "name": name,
         "model": f"timm/{MODEL}",
@@ -77,21 +80,20 @@ def train(program: str, folder: Path, name: str, labels: list[str], seeds: int) 
         "learning_rate": LEARNING_RATE,
         "trials_per_arm": seeds,
         "evaluation": {"methods": ["hirescam"], "swap_test": "never", "concepts": False},
-        "experiments": [{"name": "odir", "data": {"table": "labels.csv", "labels": labels}}],
+        "experiments": [{"name": "odir", "data": {"table": "labels.csv", **data}}],
         "arms": [{"name": "baseline"}],
     }
-    if name == "separate":
-        # A Bayesian search trains a network per label.
-        study |= {"sampler": "bayesian", "learning_rate": {"low": LEARNING_RATE, "high": 1.001 * LEARNING_RATE}}
     file = folder / f"{name}.yaml"
     file.write_text(json.dumps(study))
+    shutil.rmtree(folder / name, ignore_errors=True)
     # Fills the cache of prepared images.
     cpu_time(program, "check", file, "--output", folder / "check")
     seconds = cpu_time(program, "run", file, "--output", folder / name, "--workers", "1", "--threads", "1")
     print(f"{name}: {seconds:.0f} s for {seeds} seeds")
     rows = read_rows(folder / name / "results.csv")
     return [
-        statistics.mean(float(row["auroc"]) for row in rows if row["experiment"] == f"odir-{label}") for label in labels
+        statistics.mean(float(row["auroc"]) for row in rows if row["experiment"] in ("odir", f"odir-{label}"))
+        for label in labels
     ]
 
 
@@ -132,20 +134,23 @@ def main() -> None:
     parser.add_argument("--heatsweep", default="heatsweep")
     parser.add_argument("--seeds", type=int, default=3)
     parser.add_argument("--size", type=int, default=96)
+    parser.add_argument("--step", type=int, default=1, help="takes only every nth patient")
     options = parser.parse_args()
     folder, program, seeds = options.folder.resolve(), options.heatsweep, options.seeds
-    labels, rows = prepare(folder, options.size)
+    labels, rows = prepare(folder, options.size, options.step)
     for way in options.ways:
         if way == "pytorch":
             runs = [train_in_pytorch(folder, labels, rows, seed) for seed in range(seeds)]
             aurocs = [statistics.mean(values) for values in zip(*runs, strict=True)]
         elif way == "separate":
-            aurocs = train(program, folder, way, labels[::2], seeds)
+            aurocs = [train(program, folder, label, [label], seeds)[0] for label in labels[::3]]
         else:
             aurocs = train(program, folder, way, labels if way == "shared" else labels[:1], seeds)
             seconds = cpu_time(program, "predict", folder / way, folder / "small", "--output", folder / f"{way}.csv")
             print(f"{way}: {seconds:.1f} s for predict")
-        print(f"{way}: mean AUROC {100 * statistics.mean(aurocs):.1f} of", *(f"{100 * auroc:.1f}" for auroc in aurocs), flush=True)
+        print(f"{way}: AUROC {100 * statistics.mean(aurocs):.1f} of", *(f"{100 * auroc:.1f}" for auroc in aurocs))
+        if len(aurocs) == LABEL_COUNT:
+            print(f"{way}: {100 * statistics.mean(aurocs[::3]):.1f} on the labels of `separate`")
 
 
 if __name__ == "__main__":

@@ -55,7 +55,7 @@ extension Study {
       return experiment.namedAlternatives.filter { $0.settings.trainableLayers != .head }.map { arm, settings in
         let subject = "The arm \(arm.baseName.isEmpty ? arm.name : arm.baseName) of \(experiment.baseName) trains"
         if settings.sharedLabels != nil, arm.search.isAdaptive {
-          return "\(subject) a network per label, since its Bayesian search differs between labels."
+          return "\(subject) a network of all labels once per label, since its Bayesian search differs between labels."
         }
         guard settings.sharedLabels == nil else { return "\(subject) one network for \(count) labels." }
         let cause = settings.mitigationOfOneLabel?.type.name ?? "balance: oversample"
