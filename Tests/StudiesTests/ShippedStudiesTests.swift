@@ -1,8 +1,10 @@
 import Attribution
 import Documents
 import Foundation
+import Images
 import Mitigations
 import Networks
+import Randomness
 import Studies
 import StudyTestKit
 import TestKit
@@ -244,5 +246,26 @@ import TrialTestKit
       }
     }
     #expect(count >= 3)
+  }
+
+  @Test func `examples of searches are valid for images with a scanner`() throws {
+    let directory = FileManager.default.temporaryDirectory.appending(path: UUID().uuidString)
+    defer { try? FileManager.default.removeItem(at: directory) }
+    var random = RandomGenerator(seed: 1)
+    var table = "image,label,scanner\n"
+    for number in 0..<200 {
+      let label = ["benign", "malignant"][number % 2]
+      let file = directory.appending(path: "lesions/\(label)/\(number).png")
+      try FileManager.default.createDirectory(at: file.deletingLastPathComponent(), withIntermediateDirectories: true)
+      let pixels = (0..<1024).map { _ in UInt8(random.uniform(below: 256)) }
+      try PNGWriter.encode(pixels, width: 32, height: 32, as: .gray).write(to: file)
+      table += "\(label)/\(number).png,\(label),\(number % 3 == 0 ? "old" : "new")\n"
+    }
+    try Data(table.utf8).write(to: directory.appending(path: "lesions/images.csv"))
+    let examples = try DocumentationPage(named: "searching").code(in: "yaml").filter { $0.text.contains("data:") }
+    #expect(examples.count == 2)
+    for example in examples {
+      #expect(try StudyFile.parse(text: example.text, name: "study.yaml", directory: directory).trials().count > 20)
+    }
   }
 }

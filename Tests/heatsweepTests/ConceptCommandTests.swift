@@ -42,39 +42,117 @@ struct CrossedScans {
   }
 }
 
+/// A suite whose sandbox has `CrossedScans`. There are two, so that each stays far below the time limit of a process.
+private protocol CrossedScansSuite {
+  var sandbox: StudySandbox { get }
+}
+
+extension CrossedScansSuite {
+  fileprivate static func sandboxWithScans() throws -> StudySandbox {
+    let sandbox = try StudySandbox()
+    try CrossedScans().write(to: sandbox.root.appending(path: "scans"), masks: sandbox.root.appending(path: "marks"))
+    return sandbox
+  }
+
+  /// Runs a command, expects success, and returns what it has printed, on one line.
+  @discardableResult fileprivate func run(_ line: String) throws -> String {
+    let run = try sandbox.start(line.split(separator: " ").map(String.init))
+    try #require(try run.waitForExit(timeout: .seconds(600)) == 0, "\(line): \(run.errors)")
+    return (run.errors + run.output).replacing(/\s+/, with: " ")
+  }
+
+  fileprivate func writeStudy(arms: String, data: String = "", fields: String = "epochs: 1") throws {
+    try sandbox.write(
+      """
+      name: scans
+      trials_per_arm: 1
+      \(fields)
+      experiments:
+        - {name: scans, data: {folder: scans, patients: none, size: [42, 42]\(data)}, arms: [{name: baseline}\(arms)]}
+
+      """, to: "study.yaml")
+  }
+
+  fileprivate func value(_ column: String, of arm: String) throws -> Double {
+    try #require(try sandbox.results()["scans-\(arm)-00"]?[column].flatMap(Double.init), "\(column) of \(arm)")
+  }
+
+  fileprivate func text(_ path: String) throws -> String { try String(contentsOf: sandbox.file(path), encoding: .utf8) }
+}
+
 extension EndToEndTests {
-  @Suite struct ConceptCommandTests {
-    private let sandbox: StudySandbox
+  @Suite struct ConceptReuseTests: CrossedScansSuite {
+    fileprivate let sandbox: StudySandbox
 
     init() throws {
-      sandbox = try StudySandbox()
-      try CrossedScans().write(to: sandbox.root.appending(path: "scans"), masks: sandbox.root.appending(path: "marks"))
+      sandbox = try Self.sandboxWithScans()
     }
 
-    /// Runs a command, expects success, and returns what it has printed, on one line.
-    @discardableResult private func run(_ line: String) throws -> String {
-      let run = try sandbox.start(line.split(separator: " ").map(String.init))
-      try #require(try run.waitForExit(timeout: .seconds(600)) == 0, "\(line): \(run.errors)")
-      return (run.errors + run.output).replacing(/\s+/, with: " ")
+    @Test(.enabled(if: hasPatchWeights, "downloading facebook/dinov2-small failed"))
+    func `test images have no part in the concepts, which any mitigation can use, and a model file is tested for`()
+      throws
+    {
+      try sandbox.linkWeights()
+      func profiles(_ output: String) throws -> Substring? {
+        let file = sandbox.root.appending(path: "\(output)/concepts.json")
+        return try String(contentsOf: file, encoding: .utf8).split(separator: #""profiles":"#).last
+      }
+
+      let probe = "model: dinov2_small, weights: facebook/dinov2-small, trainable_layers: head"
+      let arms = [
+        "paper, mitigation: {type: paper, ignore: 1}", "probe, \(probe)", "paired, mitigation: {ignore: 1}, \(probe)",
+      ]
+      try writeStudy(arms: arms.map { ", {name: \($0)}" }.joined(), fields: "epochs: 20")
+      try run("run study.yaml --output output")
+      #expect(try value("auroc", of: "paired") > value("auroc", of: "probe") + 0.2)
+      #expect(try text("models/scans-paper-00/examples.json") != text("models/scans-baseline-00/examples.json"))
+      try run("export output --arm baseline --output baseline.heatsweep")
+      try CrossedScans(testSeed: 2).write(to: sandbox.root.appending(path: "scans"))
+      try writeStudy(arms: "")
+      try run("run study.yaml --output other")
+      #expect(try profiles("other") == profiles("output"))
+
+      try FileManager.default.removeItem(at: sandbox.root.appending(path: "baseline.heatsweep.private"))
+      let audit = try run("test baseline.heatsweep scans/train --patients none")
+      let page = sandbox.root.appending(path: "heatsweep-audit-baseline-train/report.html")
+      #expect(try String(contentsOf: page, encoding: .utf8).contains("Concept 1"))
+      #expect(audit.contains(/follows concept 1/) && audit.contains("Pasting concept 1"), "\(audit)")
     }
 
-    private func writeStudy(arms: String, data: String = "", fields: String = "epochs: 1") throws {
-      try sandbox.write(
-        """
-        name: scans
-        trials_per_arm: 1
-        \(fields)
-        experiments:
-          - {name: scans, data: {folder: scans, patients: none, size: [42, 42]\(data)}, arms: [{name: baseline}\(arms)]}
-
-        """, to: "study.yaml")
+    @Test(.enabled(if: hasPatchWeights, "downloading facebook/dinov2-small failed"))
+    func `added labels get the stored concepts, with their numbers`() throws {
+      try sandbox.linkWeights()
+      let rows = (0..<40).flatMap { number in
+        ["healthy", "ill"].map { label in
+          let labels = [label == "ill" ? "a" : nil, number.isMultiple(of: 2) ? "b" : nil, number < 20 ? "c" : nil]
+          return "train/\(label)/train-\(label)\(number).png,\(labels.compactMap(\.self).joined(separator: "|"))\n"
+        }
+      }
+      try sandbox.write("image,label\n" + rows.joined(), to: "scans/labels.csv")
+      var tables: Set<String> = []
+      for labels in ["b", "b, a", "c, b, a"] {
+        try sandbox.write(
+          """
+          name: scans
+          trials_per_arm: 1
+          epochs: 1
+          arms: [{name: baseline}]
+          experiments: [{name: e, data: {table: scans/labels.csv, labels: [\(labels)], patients: none, size: [42, 42]}}]
+          """, to: "study.yaml")
+        try run("run study.yaml --output output")
+        tables.insert(try text("concepts.csv").split(separator: "\n").sorted().joined())
+      }
+      #expect(try tables.count == 1 && text("concepts.json").contains(#""e-c""#))
+      #expect(try text("report.html").contains("Concept 1"))
     }
+  }
 
-    private func value(_ column: String, of arm: String) throws -> Double {
-      try #require(try sandbox.results()["scans-\(arm)-00"]?[column].flatMap(Double.init), "\(column) of \(arm)")
+  @Suite struct ConceptCommandTests: CrossedScansSuite {
+    fileprivate let sandbox: StudySandbox
+
+    init() throws {
+      sandbox = try Self.sandboxWithScans()
     }
-
-    private func text(_ path: String) throws -> String { try String(contentsOf: sandbox.file(path), encoding: .utf8) }
 
     @Test(.enabled(if: hasPatchWeights, "downloading facebook/dinov2-small failed"))
     func `folder shows its mark, and the suggested command trains a model that ignores it`() throws {
@@ -138,64 +216,6 @@ extension EndToEndTests {
       #expect(sandbox.text("outcomes") == "")
       try run("run output")
       #expect(sandbox.text("outcomes") == "complete\n" && sandbox.exists("concepts.csv"))
-    }
-
-    @Test(.enabled(if: hasPatchWeights, "downloading facebook/dinov2-small failed"))
-    func `test images have no part in the concepts, which any mitigation can use, and a model file is tested for`()
-      throws
-    {
-      try sandbox.linkWeights()
-      func profiles(_ output: String) throws -> Substring? {
-        let file = sandbox.root.appending(path: "\(output)/concepts.json")
-        return try String(contentsOf: file, encoding: .utf8).split(separator: #""profiles":"#).last
-      }
-
-      let probe = "model: dinov2_small, weights: facebook/dinov2-small, trainable_layers: head"
-      let arms = [
-        "paper, mitigation: {type: paper, ignore: 1}", "probe, \(probe)", "paired, mitigation: {ignore: 1}, \(probe)",
-      ]
-      try writeStudy(arms: arms.map { ", {name: \($0)}" }.joined(), fields: "epochs: 20")
-      try run("run study.yaml --output output")
-      #expect(try value("auroc", of: "paired") > value("auroc", of: "probe") + 0.2)
-      #expect(try text("models/scans-paper-00/examples.json") != text("models/scans-baseline-00/examples.json"))
-      try run("export output --arm baseline --output baseline.heatsweep")
-      try CrossedScans(testSeed: 2).write(to: sandbox.root.appending(path: "scans"))
-      try writeStudy(arms: "")
-      try run("run study.yaml --output other")
-      #expect(try profiles("other") == profiles("output"))
-
-      try FileManager.default.removeItem(at: sandbox.root.appending(path: "baseline.heatsweep.private"))
-      let audit = try run("test baseline.heatsweep scans/train --patients none")
-      let page = sandbox.root.appending(path: "heatsweep-audit-baseline-train/report.html")
-      #expect(try String(contentsOf: page, encoding: .utf8).contains("Concept 1"))
-      #expect(audit.contains(/follows concept 1/) && audit.contains("Pasting concept 1"), "\(audit)")
-    }
-
-    @Test(.enabled(if: hasPatchWeights, "downloading facebook/dinov2-small failed"))
-    func `added labels get the stored concepts, with their numbers`() throws {
-      try sandbox.linkWeights()
-      let rows = (0..<40).flatMap { number in
-        ["healthy", "ill"].map { label in
-          let labels = [label == "ill" ? "a" : nil, number.isMultiple(of: 2) ? "b" : nil, number < 20 ? "c" : nil]
-          return "train/\(label)/train-\(label)\(number).png,\(labels.compactMap(\.self).joined(separator: "|"))\n"
-        }
-      }
-      try sandbox.write("image,label\n" + rows.joined(), to: "scans/labels.csv")
-      var tables: Set<String> = []
-      for labels in ["b", "b, a", "c, b, a"] {
-        try sandbox.write(
-          """
-          name: scans
-          trials_per_arm: 1
-          epochs: 1
-          arms: [{name: baseline}]
-          experiments: [{name: e, data: {table: scans/labels.csv, labels: [\(labels)], patients: none, size: [42, 42]}}]
-          """, to: "study.yaml")
-        try run("run study.yaml --output output")
-        tables.insert(try text("concepts.csv").split(separator: "\n").sorted().joined())
-      }
-      #expect(try tables.count == 1 && text("concepts.json").contains(#""e-c""#))
-      #expect(try text("report.html").contains("Concept 1"))
     }
 
     @Test(.enabled(if: hasPatchWeights, "downloading facebook/dinov2-small failed"))
